@@ -176,6 +176,10 @@ internal sealed partial class ResumableRun
                     + "To page through a query, pass WaitForJobsAsync a function that reads one page, until a page is empty."
             );
         }
+        else if (Names.FindUnreplayedSteps() is [_, ..] names)
+        {
+            Log.NotReplayed(names);
+        }
     }
 
     private Exception OnStateRejected(RaftQueueException rejection) =>

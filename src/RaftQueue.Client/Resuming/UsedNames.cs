@@ -18,6 +18,22 @@ internal sealed class UsedNames(ResumableRun run)
 
     public string? FindUnreachedWait() => run.Document.Waits.Entries.Find(wait => !_visited.Contains(Keys.Wait(wait.Name))).Name;
 
+    /// <summary>Returns the stored steps that were not called, and that neither a called step nor a cursor contains.</summary>
+    public string[] FindUnreplayedSteps()
+    {
+        ResumeDocument document = run.Document;
+        HashSet<string> covered = document.Expand([
+            .. _visited,
+            .. document.Cursors.Entries.Select(each => $"cursor:{each.Name}"),
+        ]);
+        string[] stored =
+        [
+            .. document.Steps.Entries.Select(step => step.Name),
+            .. document.Failures.Entries.Select(step => step.Name),
+        ];
+        return Array.FindAll(stored, name => !covered.Contains($"step:{name}"));
+    }
+
     public void Use(RunScope scope, string key)
     {
         if (!_used.Add(key))

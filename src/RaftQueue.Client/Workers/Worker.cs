@@ -39,8 +39,8 @@ public sealed class Worker
         : this(client, WithRoomFor(options, batchOptions), ToJobHandler(batchOptions, handler)) { }
 
     /// <summary>
-    /// The jobs whose handlers are still running 5 seconds after a timeout, a lost lease or a cancellation request. They keep
-    /// their slots, so a liveness check should fail while there are any.
+    /// The jobs whose handlers are still running 5 seconds after a job's or a step's timeout, a lost lease or a cancellation
+    /// request. They keep their slots, so a liveness check should fail while there are any.
     /// </summary>
     public IReadOnlyList<Job> StuckJobs => JobRun.StuckJobsOf(_options);
 

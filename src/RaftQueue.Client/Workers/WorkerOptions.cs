@@ -66,7 +66,8 @@ public sealed record WorkerOptions
 
     /// <summary>
     /// Called when a request fails after all retries, when a queue's finished jobs start to wait for a quota, and when a job
-    /// enters (<c>handler_stuck</c>) or leaves (<c>handler_ended</c>) <see cref="Worker.StuckJobs"/>. The worker
+    /// enters (<c>handler_stuck</c>) or leaves (<c>handler_ended</c>) <see cref="Worker.StuckJobs"/>. It also reports a step's
+    /// final error (<c>step_failed</c>), and stored steps that a successful run skipped (<c>step_not_replayed</c>). The worker
     /// keeps running. Must not throw, and must not block, because it may run on the thread that extends leases.
     /// </summary>
     public Action<RaftQueueException>? OnError { get; init; }

@@ -10,7 +10,7 @@ public sealed class PendingStepTests : ResumingFixture
     [Theory]
     [InlineData("sleep")]
     [InlineData("wait")]
-    public async Task ALoserThatAlwaysFailsDoesNotPreventASuspension(string kind)
+    public async Task ALoserThatAlwaysFailsUsesItsAttemptsBeforeASuspension(string kind)
     {
         await RunAsync(async () =>
         {
@@ -19,7 +19,7 @@ public sealed class PendingStepTests : ResumingFixture
             await Step("end");
         });
         Assert.Equal(JobState.Succeeded, Parent.State);
-        Assert.InRange(Runs, 2, 4);
+        Assert.Equal((4, 4), (Parent.Attempt, Ran.Count(name => name == "down")));
     }
 
     [Theory]

@@ -91,6 +91,7 @@ class BatchHandler:
         if batch.jobs:
             # The function gets a tuple, because sorting a list in place would assign the outcomes to the wrong jobs.
             jobs = tuple(batch.jobs.values())
-            batch.call = Invocation(self._invoker, self._function, jobs, self._invoker.context.copy(), batch.end)
+            batch.call = Invocation(self._invoker, self._invoker.context.copy(), batch.end)
+            batch.call.start(self._function, jobs)
         else:
             batch.ended.set()

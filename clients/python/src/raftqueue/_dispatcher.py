@@ -139,7 +139,8 @@ class Dispatcher:
 
     def on_stuck_changed(self, job: RunningJob, is_stuck: bool) -> None:
         state = self._state
-        state.stuck_jobs = (*state.stuck_jobs, job) if is_stuck else tuple(each for each in state.stuck_jobs if each is not job)
+        others = tuple(each for each in state.stuck_jobs if each is not job)
+        state.stuck_jobs = (*others, job) if is_stuck else others
         if is_stuck and self._watchdog:
             self._watchdog.request_replacement(f"the handler of job {job.id} is stuck")
         state.notify()

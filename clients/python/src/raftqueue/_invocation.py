@@ -57,20 +57,13 @@ class Invoker:
 
 
 class Invocation:
-    """One call of a function. `on_ended` is called on the event loop, and never before the constructor returns.
+    """One call of a function. `on_ended` is called on the event loop, and never before `start` returns.
 
     Attributes:
         seconds: How long the function ran, without the time for which it waited for a thread or for the event loop.
     """
 
-    def __init__(
-        self,
-        invoker: Invoker,
-        function: Callable[[Any], Any],
-        argument: object,
-        context: contextvars.Context,
-        on_ended: Callable[[Ending], None],
-    ) -> None:
+    def __init__(self, invoker: Invoker, context: contextvars.Context, on_ended: Callable[[Ending], None]) -> None:
         self.seconds = 0.0
         self._thread_id: int | None = None
         self._invoker = invoker
@@ -78,13 +71,15 @@ class Invocation:
         self._on_ended = on_ended
         self._task: asyncio.Task[Ending] | None = None
         self._cancelled = False
+
+    def start(self, function: Callable[[Any], Any], argument: object) -> None:
         if inspect.iscoroutinefunction(function):
             self._start_task(lambda: function(argument))
             return
         try:
-            invoker.threads.post(lambda: self._run_in_thread(function, argument))
+            self._invoker.threads.post(lambda: self._run_in_thread(function, argument))
         except RuntimeError as error:  # The process cannot start another thread.
-            invoker.loop.call_soon(on_ended, (None, error), context=invoker.context)
+            self._invoker.loop.call_soon(self._on_ended, (None, error), context=self._invoker.context)
 
     @property
     def is_in_thread(self) -> bool:

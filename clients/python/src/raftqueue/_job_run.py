@@ -5,6 +5,7 @@ import contextlib
 import contextvars
 import logging
 import math
+import threading
 import time
 from collections.abc import Awaitable, Callable, Coroutine
 from datetime import datetime
@@ -68,6 +69,7 @@ class JobRun:
     skips_sleeps = False
     _timeout: asyncio.TimerHandle | None = None
     _watch: StuckWatch | None = None
+    _stuck_watches = 0
 
     def __init__(self, api: LeaseApi, invoker: Invoker, observer: RunObserver, data: Json, received_at: float) -> None:
         self.job = RunningJob(data)
@@ -113,6 +115,11 @@ class JobRun:
     def is_stuck(self) -> bool:
         return self._watch is not None and self._watch.is_stuck
 
+    @property
+    def is_in_other_thread(self) -> bool:
+        runner = call.runner if (call := self._call) else None
+        return not isinstance(runner, asyncio.Task) and runner != threading.get_ident()
+
     def start(self, handler: Handler, context: contextvars.Context, gate: Callable[[], Awaitable[None]] | None = None) -> None:
         """Calls the handler, but first awaits `gate`."""
 
@@ -122,11 +129,13 @@ class JobRun:
             else:
                 self._started = True
                 self.job._run = self
-                self._call = Invocation(self._invoker, handler, self.job, context, self._end)
+                self._call = Invocation(self._invoker, context, self._end)
+                self._call.start(handler, self.job)
 
         self._keeper = self._invoker.loop.call_later(self._lease.seconds_until_maintenance, self._start_keeper)
         if gate or any(dependency.result_omitted for dependency in self.job.dependencies):
-            self._call = Invocation(self._invoker, self._prepare, gate, context, call_handler)
+            self._call = Invocation(self._invoker, context, call_handler)
+            self._call.start(self._prepare, gate)
         else:
             call_handler()
 
@@ -146,12 +155,28 @@ class JobRun:
         if self._reporter:
             self._reporter.cancel()
 
-    def log_step(self, message: str) -> None:
-        self.job._logs.add(message, "step")
+    def log_step(self, message: str, level: str = "step") -> None:
+        self.job._logs.add(message, level)
 
     def interrupt_handler(self) -> None:
         if call := self._call:
             self.loop.call_soon_threadsafe(call.cancel)
+
+    async def watch_step(self, quoted_name: str, timeout_seconds: float) -> None:
+        # This leaves `is_stuck` false, because a draining process would then release the job without the step's error.
+        def on_change(job: RunningJob, is_stuck: bool) -> None:
+            self._on_stuck_changed(job, is_stuck)
+            if is_stuck:
+                job.log(f"The job is stuck: its step {quoted_name} is still running after its timeout.", "error")
+
+        await asyncio.sleep(timeout_seconds)
+        watch = StuckWatch(self.job, f"its step {quoted_name} timed out", self._runners, on_change)
+        try:
+            await self.loop.create_future()
+        finally:
+            watch.cancel()
+            if self._call or not self._aborted:  # Otherwise, the worker has abandoned the body.
+                watch.on_handler_ended()
 
     async def store_state(self) -> bool:
         if not await self._lease.store_state():
@@ -167,9 +192,13 @@ class JobRun:
         self.job._cancelled = True
         if self._call:
             self._call.cancel()
-            self._watch = self._watch or StuckWatch(self.job, cause, self._runners, self._observer.on_stuck_changed)
+            self._watch = self._watch or StuckWatch(self.job, cause, self._runners, self._on_stuck_changed)
         if self.job._resumable:
             self.job._resumable.cancel_remaining_steps()
+
+    def _on_stuck_changed(self, job: RunningJob, is_stuck: bool) -> None:
+        self._stuck_watches += 1 if is_stuck else -1
+        self._observer.on_stuck_changed(job, self._stuck_watches > 0)
 
     def _runners(self) -> list[Runner]:
         call = self.job._batch.call if self.job._batch else self._call
@@ -299,6 +328,8 @@ class JobRun:
             await self._prepare_release()
             fields = value._fields | self._lease.unsent_state
             return self.job._check_return(value) or await self._finish("release", fields, "The Snooze was rejected")
+        if self.job.raw.get("resumeState"):
+            (self.job._resumable or ResumableRun(self)).warn_of_unreplayed_steps()
         if isinstance(value, Reschedule):
             verb, fields = "reschedule", dict(value._fields)
         else:

@@ -35,7 +35,9 @@ class _IfDead(dict[str, Any]):
 
 
 class RunningJob(Job, StepMethods):
-    """A job that a handler is processing. Its methods can be called from any thread. Only `step` and `create_external` block.
+    """A job that a handler is processing. Its methods are thread-safe.
+
+    Only `step` and `create_external` block. Outside a step, a plain `def` handler must call them in its own thread.
 
     Attributes:
         fence: A number that increases with every lease in the queue. Other systems can compare it to reject a worker that

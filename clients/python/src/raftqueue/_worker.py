@@ -211,7 +211,7 @@ class Worker:
 
     @property
     def stuck_jobs(self) -> Sequence[RunningJob]:
-        """The jobs whose handlers still run 5 seconds after their cancellation. A health check can read it from any thread."""
+        """The jobs that still run 5 seconds after their cancellation or a step's timeout. Any thread can read it."""
         return self._state.stuck_jobs
 
     @property

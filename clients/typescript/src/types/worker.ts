@@ -76,8 +76,8 @@ export type NextRun<Payload = any> = ({ delayMs: number; runAt?: never } | { run
   startOver?: boolean;
 };
 
-/** A job whose handler is still running 5 seconds after its signal was aborted. */
+/** A job whose handler or step is still running 5 seconds after its signal was aborted. */
 export interface StuckJob extends Pick<Job, "id" | "queue" | "type" | "attempt"> {
-  /** A timeout counts as a lost lease. */
-  cause: "cancelled" | "lease_lost";
+  /** The job's own timeout counts as a lost lease. */
+  cause: "cancelled" | "lease_lost" | "step_timeout";
 }

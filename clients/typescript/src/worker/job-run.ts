@@ -63,6 +63,12 @@ export class JobRun {
       signal: this.#controller.signal,
       clusterNow: () => Date.parse(job.lease.expiresAt) - job.lease.remainingMs + Math.floor(performance.now() - grantedAt),
       abandon: (error) => this.#onHandlerAbandoned.forEach((callback) => callback(error)),
+      warn: (text) => worker.logger.warn(`${this.#name}: ${text}`, about(job)),
+      watchStep: (step, ended) => {
+        const stop = watchHandler(worker, job, "step_timeout", ended, step, (text) => this.#keeper.logs.add(text, "error"));
+        this.#cleanups.push(stop);
+        void ended.then(stop);
+      },
     });
   }
 
@@ -130,6 +136,7 @@ export class JobRun {
       if (snoozeMs !== undefined) return { verb: "release", fields: { delayMs: snoozeMs, started: true, reason: SNOOZE_REASON } };
       let then = followUps.length > 0 ? [...followUps] : undefined;
       if (then && wrapsEnqueues) then = await Promise.all(then);
+      resumable?.warnOfUnreplayedSteps();
       if (!nextRun) return { verb: "ack", fields: { result: snapshotResult(result), then } };
       return { verb: "reschedule", fields: { ...nextRun, then } };
     } catch (error) {

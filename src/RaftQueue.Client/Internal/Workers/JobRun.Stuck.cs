@@ -8,44 +8,55 @@ internal sealed partial class JobRun
 
     private const int StuckAfterSeconds = 5;
 
-    /// <summary>The runs of this process whose handlers ignore their cancellation.</summary>
-    private static readonly ConcurrentDictionary<JobRun, Job> Stuck = new();
+    /// <summary>The runs of this process whose handlers or steps ignore their cancellation, by the end of each.</summary>
+    private static readonly ConcurrentDictionary<Task, JobRun> Stuck = new();
 
     /// <summary>Exists only once the handler has been cancelled.</summary>
     private TaskCompletionSource? _handlerEnded;
     private volatile bool _hasStarted;
 
     public static Job[] StuckJobsOf(RaftQueueClient client) =>
-        [.. Stuck.Where(entry => entry.Key._client == client).Select(entry => entry.Value)];
+        [.. Stuck.Values.Distinct().Where(run => run._client == client).Select(run => run.RunningJob.Job)];
 
     public static Job[] StuckJobsOf(WorkerOptions options) =>
-        [.. Stuck.Where(entry => ReferenceEquals(entry.Key._options, options)).Select(entry => entry.Value)];
+        [.. Stuck.Values.Distinct().Where(run => ReferenceEquals(run._options, options)).Select(run => run.RunningJob.Job)];
 
     public void OnStarting() => _hasStarted = true;
 
-    /// <summary>Completes when the handler has ended, or fails with the exception of the error callback.</summary>
-    private async Task WatchHandlerAsync()
+    /// <summary>Reports a problem of this job to the worker's error callback.</summary>
+    public void Report(string code, string text) =>
+        _options.OnError?.Invoke(new RaftQueueException(code, $"Job {RunningJob.Job.Id} in queue {RunningJob.Job.Queue} {text}"));
+
+    /// <summary>Lists the job as stuck while a handler or a step outlasts its cancellation.</summary>
+    /// <param name="stepTimeout">The time until a step is cancelled, or null for a handler that has just been cancelled.</param>
+    public async Task WatchAsync(Task ended, string subject, string cause, TimeSpan? stepTimeout = null)
     {
-        _handlerEnded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Task ended = _handlerEnded.Task;
-        string cause = RunningJob.IsCancelRequested ? "was cancelled" : "timed out or lost its lease";
-        await ended.WaitAsync(TimeSpan.FromSeconds(StuckAfterSeconds)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        TimeSpan limit = stepTimeout.GetValueOrDefault() + TimeSpan.FromSeconds(StuckAfterSeconds);
+        await ended.WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (ended.IsCompleted || !_hasStarted)
             return;
-        Job job = Stuck[this] = RunningJob.Job;
+        Stuck[ended] = this;
         try
         {
-            Report(StuckCode, $"is stuck: its handler is still running {StuckAfterSeconds} s after the job {cause}.");
+            string text = $"is stuck: its {subject} is still running {StuckAfterSeconds} s after {cause}.";
+            if (stepTimeout is not null)
+                RunningJob.Log($"The job {text}", "error");
+            Report(StuckCode, text);
             await ended.ConfigureAwait(false);
         }
         finally
         {
-            Stuck.TryRemove(this, out _);
+            Stuck.TryRemove(ended, out _);
         }
 
-        Report("handler_ended", "is no longer stuck: its handler has ended.");
+        Report("handler_ended", $"is no longer stuck: its {subject} has ended.");
+    }
 
-        void Report(string code, string text) =>
-            _options.OnError?.Invoke(new RaftQueueException(code, $"Job {job.Id} in queue {job.Queue} {text}"));
+    /// <summary>Completes when the handler has ended, or fails with the exception of the error callback.</summary>
+    private Task WatchHandlerAsync()
+    {
+        _handlerEnded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        string cause = RunningJob.IsCancelRequested ? "was cancelled" : "timed out or lost its lease";
+        return WatchAsync(_handlerEnded.Task, "handler", $"the job {cause}");
     }
 }

@@ -129,6 +129,8 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
             (previous, Caller.LastRecorded) = (Caller.LastRecorded, _step);
         }
 
+        if (_failure is not null)
+            run.Log.ReportFinal(_step, _failure);
         await run.StoreAsync().ConfigureAwait(false);
 
         // The responses may arrive in another order than that of the ranks.
@@ -144,6 +146,8 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
             : CancellationTokenSource.CreateLinkedTokenSource(Caller.Token);
         timeout?.CancelAfter(options.Timeout!.Value);
         _step.Token = timeout?.Token ?? Caller.Token;
+        var ended = new TaskCompletionSource();
+        Task watching = run.Log.WatchAsync(_step, options.Timeout, ended.Task);
         long startedAt = Stopwatch.GetTimestamp();
         Exception? error = null;
         try
@@ -176,6 +180,8 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
         finally
         {
             await _step.DrainAsync().ConfigureAwait(false);
+            ended.SetResult();
+            await watching.ConfigureAwait(false);
         }
     }
 

@@ -15,6 +15,22 @@ internal sealed class StepLog(RunningJob running)
         Write("Step", name, isFinal ? $"failed permanently {text}\n{stack}" : $"failed {text}");
     }
 
+    /// <summary>Reports a final error to the worker, because the handler may never await the step.</summary>
+    public void ReportFinal(RunScope step, StoredFailure failure) =>
+        running.Owner!.Report("step_failed", $"has a final error: {step} failed permanently: {failure.Type}: {failure.Message}");
+
+    public void NotReplayed(string[] names)
+    {
+        string text =
+            $"succeeded without replaying these stored steps: {string.Join(", ", names.Select(ChildDigest.Quote))}. Unless its "
+            + "code has changed, it took another branch than an earlier run. Decide branches and races inside a step.";
+        running.Log($"The handler {text}", "warning");
+        running.Owner!.Report("step_not_replayed", text);
+    }
+
+    public Task WatchAsync(RunScope step, TimeSpan? timeout, Task ended) =>
+        timeout is null ? Task.CompletedTask : running.Owner!.WatchAsync(ended, step.ToString(), "its timeout", timeout);
+
     public void SleepStarted(string name, long durationMs) => Write("Sleep", name, $"started for {durationMs} ms");
 
     public void WaitStarted(string name) => Write("Wait", name, "started");

@@ -25,7 +25,7 @@ class PendingStepTests(StepCase):
         await next(asyncio.as_completed(steps))
         may_fail.set()
 
-    async def test_a_loser_that_always_fails_does_not_prevent_a_sleep(self):
+    async def test_a_loser_that_always_fails_uses_its_attempts_before_a_sleep(self):
         for fails_first in (False, True):
 
             async def handle(job, fails_first=fails_first):
@@ -34,14 +34,14 @@ class PendingStepTests(StepCase):
                 await self.step_async(job, "end")
                 return job.attempt
 
-            self.assertLessEqual(await self.result(await self.begin(handle, max_attempts=9)), 4)
+            self.assertEqual(9, await self.result(await self.begin(handle, max_attempts=9)))
             self.assertEqual(1, self.effects.count("end"))
 
-    async def test_only_a_wait_for_an_event_yields_to_the_error_of_a_loser(self):
-        for outcome, suspend in [
-            ("released", lambda job, _: job.wait_for_jobs("wait", [NewJob(external=True)])),
-            ("released", lambda job, _: Snooze(3600)),
-            ("failed", lambda job, event_id: job.wait_for_event("wait", event_id)),
+    async def test_a_wait_or_a_snooze_yields_to_the_error_of_a_loser(self):
+        for suspend in [
+            lambda job, _: job.wait_for_jobs("wait", [NewJob(external=True)]),
+            lambda job, _: Snooze(3600),
+            lambda job, event_id: job.wait_for_event("wait", event_id),
         ]:
 
             async def handle(job, suspend=suspend):
@@ -51,7 +51,7 @@ class PendingStepTests(StepCase):
 
             job_id = await self.begin(handle)
             job = await self.job_where(job_id, lambda job: any(each["outcome"] != "running" for each in job["attempts"]))
-            self.assertEqual(outcome, job["attempts"][0]["outcome"])
+            self.assertEqual("failed", job["attempts"][0]["outcome"])
 
     async def test_a_timer_that_has_beaten_a_step_wins_in_later_runs(self):
         for errors in ([], [OSError()]):

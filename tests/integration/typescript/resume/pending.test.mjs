@@ -8,7 +8,7 @@ import { gate } from "../support.mjs";
 import { failing, runToEnd } from "./effects.mjs";
 
 describe("a pending step", { concurrency: true }, () => {
-  test("that always fails does not block a sleep or a wait for children", async (t) => {
+  test("that always fails uses its attempts before a sleep or a wait for children", async (t) => {
     const { state, effects, attempt } = await runToEnd(
       t,
       async ({ step, sleep, waitForJobs }) => {
@@ -17,9 +17,9 @@ describe("a pending step", { concurrency: true }, () => {
         await waitForJobs("w", [{ type: "child" }]);
         await step("end");
       },
-      { maxAttempts: 20 },
+      { maxAttempts: 6 },
     );
-    assert.ok(attempt <= 5, `${attempt} attempts`);
+    assert.equal(attempt, 6);
     assert.deepEqual([state, effects], ["succeeded", ["b", "end"]]);
   });
 

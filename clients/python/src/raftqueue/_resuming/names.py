@@ -42,6 +42,13 @@ class Names:
         """Marks the names in a replayed step, or in a cursor's finished iterations, as used."""
         self._control.used |= self._closure(self._control.state.contained(str(key)))
 
+    def unreplayed_steps(self) -> list[Key]:
+        """Returns the stored steps that were not called, and that neither a called step nor a cursor contains."""
+        members = self._control.state.members
+        covered = self._closure([*self._control.used, *(f"cursor:{name}" for name in members.get("cursors", ()))])
+        stored = (Key("step", name) for section in ("steps", "failures") for name in members.get(section, ()))
+        return [key for key in stored if str(key) not in covered]
+
     def contain(self, key: Key, keys: list[str], *, is_finished: bool) -> None:
         """Records the keys of a step's body or of another iteration. Finished code never runs again, so it needs no failures."""
         control = self._control

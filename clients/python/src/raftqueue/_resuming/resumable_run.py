@@ -63,6 +63,15 @@ class ResumableRun(RunControl):
                 except StateError as rejection:
                     self.failure = PermanentError(str(rejection))
 
+    def warn_of_unreplayed_steps(self) -> None:
+        if names := ", ".join(key.quoted for key in self._names.unreplayed_steps()):
+            text = (
+                f"The handler succeeded without replaying these stored steps: {names}. Unless its code has changed, "
+                "it took another branch than an earlier run. Decide branches and races inside a step."
+            )
+            self.run.log_step(text, "warning")
+            self.warn(text)
+
     def waiting_release(self) -> Json | None:
         try:
             return self.suspension.release_fields() if self.error is None else None

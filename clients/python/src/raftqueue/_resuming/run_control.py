@@ -10,6 +10,7 @@ from typing import Any, NamedTuple, NoReturn, Protocol, TypeVar
 
 from .._error_text import message_of
 from .._errors import JobSuspended, PermanentError
+from .._logs import logger
 from .._models import Job, Json
 from .scope import Call, Key, Scope
 from .state import State, StateError, parse_state
@@ -42,7 +43,14 @@ class Run(Protocol):
     @property
     def is_cancelled(self) -> bool: ...
 
-    def log_step(self, message: str) -> None: ...
+    @property
+    def is_in_other_thread(self) -> bool:
+        """Whether the handler is synchronous, and the caller is not in its thread."""
+
+    async def watch_step(self, quoted_name: str, timeout_seconds: float) -> None:
+        """Reports a body that outlasts its timeout as stuck, until this call is cancelled."""
+
+    def log_step(self, message: str, level: str = "step") -> None: ...
 
     def interrupt_handler(self) -> None:
         """Cancels the handler's task without changing the run's outcome. Thread-safe."""
@@ -134,6 +142,18 @@ class RunControl:
 
     def log(self, key: Key, text: str) -> None:
         self.run.log_step(f"{key.kind.capitalize()} {key.quoted} {text}")
+
+    def warn(self, text: str) -> None:
+        """Writes only to the worker's log."""
+        contextvars.Context().run(logger.warning, "Job %s in queue %s: %s", self.run.job.id, self.run.job.queue, text)
+
+    @contextlib.contextmanager
+    def running(self, call: Call) -> Iterator[None]:
+        call.start()
+        with contextlib.ExitStack() as stack:
+            if seconds := call.policy.timeout_seconds:
+                stack.callback(self._submit(self.run.watch_step(call.key.quoted, seconds)).cancel)
+            yield
 
     def raise_if_ended(self) -> None:
         if self.is_abandoned(scope := self.scope):

@@ -52,6 +52,10 @@ class StepCalls:
             for other in control.calls.values() if is_async else ():
                 if other.is_async and other.body not in enclosing:
                     other.has_overlapped = call.has_overlapped = True
+                    # An outcome that is still being stored has needed no rank until now.
+                    if not (other.rank or other.is_replayed) and (state.has(*other.key) or state.has("failure", other.key.name)):
+                        self._add_rank(other)
+                        control.decided_sequence = control.state.sequence
             control.calls[key] = scope.calls[key] = call
             return call
 
@@ -107,6 +111,7 @@ class StepCalls:
             text = self._failures.add(call, final)
             self._finish(call, has_succeeded=False)
             self._log(call, "failed permanently", f": {text}")
+        control.warn(f"The step {call.key.quoted} failed permanently: {text}")  # The handler may never await this step.
         return None
 
     def fail_attempt(self, call: Call, error: BaseException) -> NoReturn:
@@ -137,13 +142,17 @@ class StepCalls:
 
     def _finish(self, call: Call, *, has_succeeded: bool) -> None:
         control, name = self._control, call.key.name
-        rank = max(control.state.members.get("order", {}).values(), default=0) + 1
         # An operator's retry may run a failed body again, which must then receive the errors that it has acted on.
         self._names.contain(call.key, list(map(str, call.body.keys)), is_finished=has_succeeded)
         control.state = control.state.without([name], "attempt")
         if call.has_overlapped:
-            control.state = control.state.with_entry("order", name, rank)
+            self._add_rank(call)
         call.read_outcome(control.state)
+
+    def _add_rank(self, call: Call) -> None:
+        state = self._control.state
+        call.rank = max(state.members.get("order", {}).values(), default=0) + 1
+        self._control.state = state.with_entry("order", call.key.name, call.rank)
 
     def _convert(self, call: Call, convert: Convert, value: object) -> Any:
         try:

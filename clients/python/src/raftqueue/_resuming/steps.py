@@ -26,6 +26,12 @@ class Steps:
         if _running_loop() is control.run.loop:
             control.raise_if_ended()
             control.reject(f"The step {name!r} would block the worker's event loop. Await the method whose name ends in _async.")
+        if not control.scope.key and control.run.is_in_other_thread:
+            control.raise_if_ended()
+            control.reject(
+                f"The step {name!r} was called from another thread than the handler's, so a later run could see another order. "
+                'Run plain functions in a pool inside one step: job.step("render", lambda: list(pool.map(render, items)))'
+            )
         call = self._calls.begin(name, result, policy, is_async=False)
         try:
             if not call.is_replayed:
@@ -86,10 +92,10 @@ class Steps:
         with control.inside(call.body):
             if self._stored_sequence < control.decided_sequence:
                 control.call(self._store(is_before_step=True))
-            call.start()
-            ending = call_ending(function)
-            for inner in self._calls.end_body(call, ending):
-                inner.ended.result()
+            with control.running(call):
+                ending = call_ending(function)
+                for inner in self._calls.end_body(call, ending):
+                    inner.ended.result()
             if (error := self._calls.record(call, ending)) is not None:
                 self._calls.fail_attempt(call, error)
             control.call(self._store())
@@ -100,13 +106,13 @@ class Steps:
             await self.after_replays(is_body=True)
             if self._stored_sequence < control.decided_sequence:
                 await control.call_async(self._store(is_before_step=True))
-            call.start()
-            async with asyncio.timeout(call.policy.timeout_seconds) as timeout:
-                ending = await await_ending(function)
-            if timeout.expired():  # A loop's timer can fire slightly early.
-                call.body.deadline = -math.inf
-            for inner in self._calls.end_body(call, ending):
-                await asyncio.shield(asyncio.wrap_future(inner.ended))
+            with control.running(call):
+                async with asyncio.timeout(call.policy.timeout_seconds) as timeout:
+                    ending = await await_ending(function)
+                if timeout.expired():  # A loop's timer can fire slightly early.
+                    call.body.deadline = -math.inf
+                for inner in self._calls.end_body(call, ending):
+                    await asyncio.shield(asyncio.wrap_future(inner.ended))
             if (error := self._calls.record(call, ending)) is not None:
                 for _ in range(REACTION_ITERATIONS):  # Sibling tasks may not have called their steps yet.
                     await asyncio.sleep(0)

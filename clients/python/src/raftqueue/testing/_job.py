@@ -154,6 +154,7 @@ class _LocalRun:
     def __init__(self, job: RunningJob) -> None:
         self.is_stopping = False
         self.skips_sleeps = True
+        self.is_in_other_thread = False  # A test can call its handler in any thread.
         self.job = job
 
     @property
@@ -172,11 +173,14 @@ class _LocalRun:
     def now_ms(self) -> int:
         return time.time_ns() // 1_000_000
 
-    def log_step(self, message: str) -> None:
+    def log_step(self, message: str, level: str = "step") -> None:
         """Omits the line, whose duration would keep a test from comparing `logs`."""
 
     def interrupt_handler(self) -> None:
         """Does nothing, because the handler runs in the test's own task."""
+
+    async def watch_step(self, quoted_name: str, timeout_seconds: float) -> None:
+        """Does nothing, because a test has no health check."""
 
     async def store_state(self) -> bool:
         return True

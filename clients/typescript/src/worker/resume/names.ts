@@ -27,6 +27,13 @@ export class Names {
     return this.#called.has(key);
   }
 
+  /** The names of the stored steps that were not called, and that neither a called step nor a cursor contains. */
+  get unreplayedSteps(): string[] {
+    const state = this.#state;
+    const covered = this.#withContent([...this.#used, ...state.names("cursors").map((name): Key => `cursor:${name}`)]);
+    return [...state.names("steps"), ...state.names("failures")].filter((name) => !covered.has(`step:${name}`));
+  }
+
   containerOf(key: Key): Key | undefined {
     return this.#containers.get(key);
   }

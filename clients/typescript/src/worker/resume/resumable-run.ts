@@ -68,12 +68,22 @@ export class ResumableRun {
   /** Waits for the overtaken steps of a handler that has returned, and throws if its outcome must not be reported. */
   async complete(isSnoozed: boolean): Promise<void> {
     if (!this.#parts?.run.suspending || this.#ending.decision?.source === "step") this.throwIfDecided();
-    if (!this.#parts && !this.#has("waits")) return;
+    if (!this.#parts && !this.#has("waits", "steps", "failures")) return;
     const { run, waits } = this.#open();
     run.requireComplete(this.#scopes.handler);
     if (!isSnoozed) waits.requireAllVisited();
     await this.#scopes.handler.end();
     this.throwIfDecided();
+  }
+
+  warnOfUnreplayedSteps(): void {
+    const names = this.#parts?.run.names.unreplayedSteps.map((name) => JSON.stringify(name)).join(", ");
+    if (!names) return;
+    const text =
+      `The handler succeeded without replaying these stored steps: ${names}. ` +
+      "Unless its code has changed, it took another branch than an earlier run. Decide branches and races inside a step.";
+    this.#inputs.keeper.logs?.add(text, "warning");
+    this.#inputs.warn?.(text);
   }
 
   requireNoStoredSteps(): void {

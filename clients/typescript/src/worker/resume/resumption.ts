@@ -19,6 +19,10 @@ export interface RunInputs {
   clusterNow?: () => number;
   /** Stops waiting for the handler, as if it had thrown `error`. */
   abandon(error: unknown): void;
+  /** Writes to the worker's log. */
+  warn?(text: string): void;
+  /** Reports the job as stuck unless the body of a step that has timed out ends soon. */
+  watchStep?(step: string, ended: Promise<void>): void;
 }
 
 /** The data and the rules that the steps, cursors and waits of one run share. */

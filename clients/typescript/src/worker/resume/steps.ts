@@ -1,4 +1,4 @@
-import { after, nextTurn, onAbort } from "../../async.js";
+import { after, deferred, nextTurn, onAbort } from "../../async.js";
 import { JobInterruptedError } from "../../errors.js";
 import type { StepContext, StepOptions } from "../../types/steps.js";
 import { holdOf, recordCall } from "./holds.js";
@@ -122,14 +122,17 @@ class StepAttempt {
     if (timeoutMs === undefined) return () => {};
     const controller = new AbortController();
     scope.signal = controller.signal;
+    const ended = deferred();
     const cancel = after(timeoutMs, () => {
       const error = new DOMException(`The ${describeKey(this.#key)} timed out after ${timeoutMs} ms.`, "TimeoutError");
       scope.ownTimeout = { error };
+      this.#run.inputs.watchStep?.(describeKey(this.#key), ended.promise);
       controller.abort(tolerateUnhandled(error));
     });
     const unsubscribe = onAbort(outer, () => controller.abort(outer.reason));
     return () => {
       cancel();
+      ended.resolve();
       unsubscribe();
     };
   }
@@ -156,6 +159,8 @@ class StepAttempt {
         this.#recordEnd();
         state.addFailure(this.#name, this.#scope.isContinued ? { ...record, continued: true } : record);
       });
+      // The handler may never await this step.
+      this.#run.inputs.warn?.(`The ${describeKey(this.#key)} failed permanently${summary}`);
       return this.#log("failed permanently", `${summary}\n${failures.keepStack(this.#name, error).slice(0, MAX_STACK_LENGTH)}`);
     }
     if (attempts !== Infinity) this.#run.change(() => state.set("attempts", this.#name, attempt));

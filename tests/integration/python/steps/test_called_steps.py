@@ -1,0 +1,135 @@
+"""No step that was called is lost, or fails or hangs silently."""
+
+import asyncio
+import contextvars
+import threading
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from unittest import mock
+
+from step_support import StepCase
+from support import api, new_name, until
+
+from raftqueue import PermanentError, Snooze, StepError
+
+
+def lines_of(job_id, level):
+    return "\n".join(line["message"] for line in api("GET", f"jobs/{job_id}/logs")["logs"] if line["level"] == level)
+
+
+class CalledStepTests(StepCase):
+    async def forget(self, job, *errors, iterations=0):
+        """Starts a step that is never awaited, and that ends after a quicker one."""
+        is_overtaken = asyncio.Event()
+
+        async def mail():
+            await is_overtaken.wait()
+            await asyncio.sleep(0.05)
+            self.act("mail", *errors)
+
+        async def branch():
+            for _ in range(iterations):
+                await asyncio.sleep(0)
+            await job.step_async("mail", mail)
+
+        self.forgotten = asyncio.create_task(branch())
+        await self.step_async(job, "quick")
+        is_overtaken.set()
+
+    async def test_an_unawaited_step_is_retried_before_the_job_succeeds_or_sleeps(self):
+        for seconds, iterations in [(0, 0), (0.001, 0), (0, 3)]:
+
+            async def handle(job, seconds=seconds, iterations=iterations):
+                await self.forget(job, OSError(), iterations=iterations)
+                await job.sleep_async("pause", seconds)
+                return job.attempt
+
+            with self.subTest(seconds=seconds, iterations=iterations):
+                self.assertEqual(2, await self.result(await self.begin(handle)))
+                self.assertEqual(["quick", "mail", "mail"], self.effects)
+
+    async def test_the_worker_logs_the_final_error_of_an_unawaited_step(self):
+        for errors in ([PermanentError("down")], [OSError("down")] * 2):
+            with self.assertLogs("raftqueue", "WARNING") as logs:
+                await self.result(await self.begin(lambda job, errors=errors: self.forget(job, *errors), max_attempts=2))
+            self.assertRegex("\n".join(logs.output), '"mail" failed permanently.*down')
+
+    async def test_a_step_after_a_late_race_is_replayed_or_named(self):
+        async def race(job):
+            is_decided = asyncio.Event()
+            slow = asyncio.create_task(job.step_async("slow", is_decided.wait))
+            fast = asyncio.create_task(self.step_async(job, "fast"))
+            await (slow if job.resume_state else asyncio.sleep(0))  # Other work, which outlasts a replay but not a body.
+            await asyncio.wait([slow, fast], return_when=asyncio.FIRST_COMPLETED)
+            is_decided.set()
+            return "slow" if slow.done() else "fast"
+
+        async def handle(job, winner):
+            await self.step_async(job, f"order {await winner}")
+            await job.sleep_async("pause", 0.001)
+
+        await self.result(job_id := await self.begin(lambda job: handle(job, job.step_async("race", race, job))))
+        self.assertEqual(("", ["fast", "order fast"]), (lines_of(job_id, "warning"), self.effects))
+        await self.result(job_id := await self.begin(lambda job: handle(job, race(job))))
+        self.assertIn('without replaying these stored steps: "order fast".', lines_of(job_id, "warning"))
+
+    async def test_a_step_that_was_not_replayed_is_named_unless_a_cursor_contains_it(self):
+        def handle(job):
+            if job.resume_state:
+                return None
+            self.step(job, "gone")
+            cursor = job.cursor("rows", 0)
+            self.step(job, f"row {cursor.value}")
+            cursor.advance(1)
+            return Snooze(0.001)
+
+        await self.result(job_id := await self.begin(handle))
+        self.assertIn('stored steps: "gone".', lines_of(job_id, "warning"))
+
+    async def test_a_plain_handler_may_use_a_pool_only_inside_a_step(self):
+        def render(job):
+            with ThreadPoolExecutor() as pool:
+                futures = [pool.submit(contextvars.copy_context().run, self.step, job, letter) for letter in "abcde"]
+                return [future.result() for future in as_completed(futures)]
+
+        def send(job, letters):
+            for position, letter in enumerate(letters):
+                job.step(f"send {position}", self.act, letter.upper())
+                job.sleep(f"pause {position}", 0.001)
+
+        await self.result(await self.begin(lambda job: send(job, job.step("render", render, job))))
+        self.assertCountEqual("abcdeABCDE", self.effects)
+        await self.expect_rejections(("another thread.*pool.map", lambda job: send(job, render(job))))
+        self.assertEqual([], self.effects)
+
+    async def test_a_body_that_ignores_its_timeout_is_reported_and_delays_compensation(self):
+        self.enterContext(mock.patch("raftqueue._leasing.stuck_watch.STUCK_SECONDS", 0.05))
+        may_end = threading.Event()
+        self.addCleanup(may_end.set)
+
+        def blocking(job):
+            try:
+                job.with_step_options(timeout=0.001, attempts=1).step("deaf", may_end.wait)
+            except StepError as error:
+                self.step(job, error.type)
+
+        async def deaf():
+            try:
+                await asyncio.Event().wait()
+            finally:
+                await until(may_end.is_set)
+
+        async def on_loop(job):
+            try:
+                await job.with_step_options(timeout=0.001, attempts=1).step_async("deaf", deaf)
+            except StepError as error:
+                await self.step_async(job, error.type)
+
+        for handler in (blocking, on_loop):
+            may_end.clear()
+            self.queue, self.effects = new_name(), []
+            worker, job_id = self.start(handler, lease=600), await self.enqueue()
+            self.assertIn('"deaf" is still running', await until(lambda job_id=job_id: lines_of(job_id, "error")))
+            self.assertEqual(([job_id], []), ([job.id for job in worker.stuck_jobs], self.effects))
+            may_end.set()
+            await self.result(job_id)
+            self.assertEqual(((), ["TimeoutError"]), (worker.stuck_jobs, self.effects))

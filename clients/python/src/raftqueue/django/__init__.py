@@ -5,6 +5,9 @@ from typing import TYPE_CHECKING
 import django
 
 from ._database import DatabaseMiddleware
+from ._internals import check_internals
+
+check_internals()  # Web servers do not run Django's system checks.
 
 __all__ = ["DatabaseMiddleware"]
 

@@ -117,6 +117,20 @@ class KeepAliveTests(Case):
         with self.assertRaises(raftqueue.RequestFailedError):
             client.enqueue(self.queue)
 
+    async def test_the_blocking_client_pools_the_connections_of_overlapping_calls(self):
+        client = raftqueue.Client(self.url, request_timeout=PATIENCE_SECONDS, retry_for=0)
+        slow = asyncio.create_task(asyncio.to_thread(client.delete_limit, "limit"))
+        await self.receive()
+        busy, self.connection = self.connection, None
+        for _ in range(2):
+            await self.enqueue_with(client)
+        client.close()
+        self.assertEqual(b"", await self.receive())
+        self.connection = busy
+        busy.sendall(b"HTTP/1.1 204 No Content\r\n\r\n")
+        await slow
+        self.assertEqual(b"", await self.receive())
+
     async def test_the_blocking_client_does_not_reuse_its_connection_after_a_fork_or_an_interrupt(self):
         process = await self.python("-c", INTERRUPTED_PRODUCER, self.url)
         self.assertIn(b"parent", await self.respond())

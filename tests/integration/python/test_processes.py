@@ -8,7 +8,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from subprocess import PIPE, STDOUT
 
-from support import DEAD_SERVER, PATIENCE_SECONDS, SERVER, Case, api, until
+from support import DEAD_SERVER, PATIENCE_SECONDS, SERVER, Case, api, first, until
 
 import raftqueue
 
@@ -24,6 +24,19 @@ client.enqueue(queue, "parent again")
 threading.Thread(target=client.wait_for_result, args=[job.id], daemon=True).start()
 atexit.register(client.enqueue_many, queue, [raftqueue.NewJob("last")])
 atexit.register(client.enqueue, queue, "at exit")
+"""
+
+LOOPLESS_PRODUCER = """
+import asyncio, sys, threading, raftqueue
+asyncio.BaseEventLoop.__init__ = threading.Thread.start = None
+queue = sys.argv[1]
+with raftqueue.Client(retry_for=120) as client:
+    [job] = client.enqueue_many(queue, [raftqueue.NewJob(external=True, unique="key")])
+    client.complete_job(client.find_job(queue, "key").id, 7)
+    assert client.wait_for_result(job) == 7
+    client.put_schedule(queue, queue, every=1)
+    assert next(client.watch(queue)).job_id in [job.id for job in client.list_jobs(queue)]
+    client.delete_schedule(queue)
 """
 
 STUBBORN_WORKER = """
@@ -87,9 +100,24 @@ worker.run()
 
 
 class SyncClientTests(Case):
-    async def test_threads_share_requests(self):
-        proxy, barrier = await self.proxy(), threading.Barrier(20)
-        client = raftqueue.Client(proxy.url, retry_for=PATIENCE_SECONDS)
+    async def test_no_call_starts_an_event_loop_or_a_thread(self):
+        await self.exits(await self.python("-c", LOOPLESS_PRODUCER, self.queue))
+
+    async def test_an_operation_is_polled_until_it_is_done(self):
+        done = {"state": "done", "matched": 1, "changed": 1, "skipped": 0}
+        proxy = await self.proxy(first("/1", (200, {"state": "running"}), (200, done)))
+        self.assertEqual(1, (await asyncio.to_thread(raftqueue.Client(proxy.url).wait_for_operation, "1")).changed)
+
+    async def test_an_iterator_outlives_the_event_loop_in_which_it_started(self):
+        async def take():
+            return next(jobs)
+
+        ids = await self.enqueue_all(range(3))
+        jobs = raftqueue.Client(retry_for=PATIENCE_SECONDS).list_jobs(self.queue)
+        self.assertEqual(ids, [job.id for job in [await asyncio.to_thread(asyncio.run, take()), *jobs]])
+
+    async def test_each_thread_receives_its_own_responses(self):
+        client, barrier = raftqueue.Client(retry_for=PATIENCE_SECONDS), threading.Barrier(20)
 
         def produce(numbers):
             barrier.wait()
@@ -99,7 +127,6 @@ class SyncClientTests(Case):
             ids = await asyncio.gather(*(asyncio.wrap_future(threads.submit(produce, range(i, i + 5))) for i in range(0, 100, 5)))
         payloads = {job["id"]: job["payload"] for job in api("GET", f"jobs?queue={self.queue}&limit=1000")["jobs"]}
         self.assertEqual(list(range(100)), [payloads[job_id] for part in ids for job_id in part])
-        self.assertLess(len(proxy.requests), 100)
 
     async def test_arguments_are_evaluated_on_the_calling_thread(self):
         """A lazy collection, such as a Django query set, may use the thread's database connection."""

@@ -1,4 +1,4 @@
-"""Sends a request on the calling thread, which takes half the CPU time of sending it on the background loop.
+"""Sends requests on the calling thread, without an event loop.
 
 The coroutines of this module block instead of suspending. They exist so that the client's code can be shared.
 """
@@ -11,14 +11,16 @@ import socket
 import ssl
 import time
 import weakref
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from ._connections import KEEP_ALIVE_SECONDS, NoResponseError, Request, is_readable, is_writable, new_connect_timeout
-from ._failover import CHECK_INTERVAL_SECONDS, NodeWatch
+from ._failover import CHECK_INTERVAL_SECONDS, GrowingTimeout, NodeWatch
 
 _T = TypeVar("_T")
+
+_MAX_IDLE_CONNECTIONS = 32
 
 
 class _WatchedSocket:
@@ -70,7 +72,7 @@ class _Reader(io.RawIOBase):
 class BlockingConnection:
     """One connection to a node, for one thread at a time."""
 
-    def __init__(self, server: str, tls: ssl.SSLContext) -> None:
+    def __init__(self, server: str, tls: ssl.SSLContext, connect_timeout: GrowingTimeout) -> None:
         url = urlsplit(server)
         address = url.netloc.rpartition("@")[2]
         self._server = f"{url.scheme}://{address}{url.path}"
@@ -79,27 +81,37 @@ class BlockingConnection:
         self._http = (
             http.client.HTTPSConnection(address, context=tls) if url.scheme == "https" else http.client.HTTPConnection(address)
         )
-        self._connect_timeout = new_connect_timeout()
+        self._connect_timeout = connect_timeout
         self._process_id = 0
         self._responded_at = 0.0
         weakref.finalize(self, self._http.close).atexit = False
 
-    async def send(
+    @contextlib.contextmanager
+    def exchange(
         self, request: Request, timeout_seconds: float, wait_seconds: float, watch: NodeWatch | None
-    ) -> tuple[int, bytes]:
+    ) -> Iterator[http.client.HTTPResponse]:
+        """Yields the response with its body unread. A failure to read it within the block also raises `NoResponseError`."""
         sent = False
         try:
             if not self._is_reusable:
                 self._reconnect(min(self._connect_timeout.current_seconds, timeout_seconds), watch)
             sent = True
-            return self._exchange(request, timeout_seconds + wait_seconds, watch)
+            self.set_timeout(timeout_seconds + wait_seconds, watch)
+            # A node may reject a large request and close the connection before it has read the body.
+            with contextlib.suppress(BrokenPipeError, ConnectionResetError):
+                self._http.request(request.method, self._prefix + request.path, request.body, request.headers)
+            yield self._http.getresponse()
+            self._responded_at = time.monotonic()
         except BaseException as cause:
             self._http.close()  # After KeyboardInterrupt too, the next request must not receive this one's response.
             if isinstance(cause, OSError | http.client.HTTPException | ValueError):
                 raise NoResponseError.caused_by(cause, self._server, sent=sent) from cause
             raise
 
-    async def aclose(self) -> None:
+    def set_timeout(self, seconds: float, watch: NodeWatch | None) -> None:
+        self._socket.deadline, self._socket.watch = time.monotonic() + seconds, watch
+
+    def close(self) -> None:
         self._http.close()
 
     @property
@@ -127,15 +139,50 @@ class BlockingConnection:
             raise
         self._process_id = os.getpid()
 
-    def _exchange(self, request: Request, timeout_seconds: float, watch: NodeWatch | None) -> tuple[int, bytes]:
-        self._socket.deadline, self._socket.watch = time.monotonic() + timeout_seconds, watch
-        # A node may reject a large request and close the connection before it has read the body.
-        with contextlib.suppress(BrokenPipeError, ConnectionResetError):
-            self._http.request(request.method, self._prefix + request.path, request.body, request.headers)
-        with self._http.getresponse() as response:
-            content = response.read()
-        self._responded_at = time.monotonic()
+
+class BlockingConnections:
+    """The connections to one node, for any number of threads. A request takes an idle connection or opens another.
+
+    The pool relies on atomic list operations, because a fork, a signal handler or gevent's patches could make a lock deadlock.
+    """
+
+    def __init__(self, server: str, tls: ssl.SSLContext) -> None:
+        self._server = server
+        self._tls = tls
+        self._connect_timeout = new_connect_timeout()
+        self._idle: list[BlockingConnection] = []
+        self._max_idle = _MAX_IDLE_CONNECTIONS
+
+    def _take(self) -> BlockingConnection:
+        try:
+            return self._idle.pop()
+        except IndexError:
+            return BlockingConnection(self._server, self._tls, self._connect_timeout)
+
+    async def send(
+        self, request: Request, timeout_seconds: float, wait_seconds: float, watch: NodeWatch | None
+    ) -> tuple[int, bytes]:
+        connection = self._take()
+        try:
+            with connection.exchange(request, timeout_seconds, wait_seconds, watch) as response, response:
+                content = response.read()
+        except NoResponseError as failure:
+            if isinstance(failure.__cause__, TimeoutError):
+                self._close_idle(keep=0)  # Behind a load balancer, they may lead to the same frozen node.
+            raise
+        self._idle.append(connection)
+        self._close_idle(keep=self._max_idle)
         return response.status, content
+
+    async def aclose(self) -> None:
+        """Closes the idle connections now, and each of the others after its response."""
+        self._max_idle = 0
+        self._close_idle(keep=0)
+
+    def _close_idle(self, keep: int) -> None:
+        with contextlib.suppress(IndexError):  # Another thread took the last one.
+            while len(self._idle) > keep:
+                self._idle.pop(0).close()
 
 
 def _connect(host: str, port: int, timeout_seconds: float, watch: NodeWatch | None) -> _WatchedSocket:

@@ -1,4 +1,4 @@
-"""The asyncio client. The synchronous client runs the same code on a background thread."""
+"""The asyncio client. The synchronous client runs the same code without an event loop, so only sessions may use one."""
 
 import asyncio
 import json
@@ -12,7 +12,7 @@ from urllib.parse import quote
 from ._batcher import Batcher
 from ._errors import AccessDeniedError, JobCancelledError, JobDeadError, ResultTimeoutError
 from ._management.client import Management
-from ._management.events import EventTransport, JobEvent
+from ._management.events import AsyncEventTransport, EventTransport, JobEvent
 from ._middleware.enqueuing import sending
 from ._middleware.middleware import Middleware, checked
 from ._models import EnqueuedJob, Job, JobLog, Json, Schedule, job_fields, parse_enqueued, parse_log, parse_schedule
@@ -69,6 +69,8 @@ class AsyncClient(Management):
         retry_for: How long to retry after a request's first failure. Every node is tried at least once.
         middleware: Runs around each call of `enqueue` and `enqueue_many`.
     """
+
+    _event_transport: type[EventTransport] = AsyncEventTransport
 
     def __init__(
         self,
@@ -234,7 +236,7 @@ class AsyncClient(Management):
 
         If a node fails, the stream resumes on another. It raises `RequestFailedError` if none responds within `retry_for`.
         """
-        transport = EventTransport(self._cluster, timeout_seconds=self._timeout_seconds, retry_seconds=self._retry_seconds)
+        transport = self._event_transport(self._cluster, timeout_seconds=self._timeout_seconds, retry_seconds=self._retry_seconds)
         return transport.events(queue, after)
 
     async def put_schedule(
@@ -315,6 +317,9 @@ class AsyncClient(Management):
     async def _request(self, method: str, path: str, body: bytes | None = None) -> Json:
         key = new_key() if method in ("POST", "PATCH") else None
         return await self._session().transport.request(method, path, body, key=key)
+
+    async def _pause(self, seconds: float) -> None:
+        await self._session().transport.pause(seconds)
 
     def _session(self) -> Session:
         # Connections cannot move between event loops, but a module-level client may see several: one per asyncio.run(),

@@ -1,47 +1,31 @@
-"""The synchronous client."""
+"""The synchronous client. It runs the coroutines of `AsyncClient` with transports that block instead of suspending.
 
-import asyncio
+It must never start an event loop. Under gevent, all greenlets would see that loop as their own, and Django would reject queries.
+"""
+
 import functools
-import json
 import os
-import threading
-from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator, Sequence
+import sys
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator, Sequence
 from typing import Any, Concatenate, ParamSpec, TypeVar, Unpack, overload
 
 from ._blocking import run_blocking
 from ._client import AsyncClient, Session
-from ._middleware.enqueuing import sending
-from ._middleware.middleware import Middleware, checked
+from ._management.events import BlockingEventTransport
+from ._middleware.middleware import Middleware
 from ._models import EnqueuedJob, Json
-from ._options import Duration, JobOptions, NewJob, encode
+from ._options import Duration, JobOptions
 from ._tasks.enqueued_task import EnqueuedTask
-from ._tasks.task_call import TaskCall, resolve, typed
-from ._threads import background_loop
+from ._tasks.task_call import TaskCall
 from ._transport import BlockingTransport
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
 
 
-def _run(call: Coroutine[Any, Any, _T]) -> _T:
-    future = asyncio.run_coroutine_threadsafe(call, background_loop())
-    try:
-        return future.result()
-    finally:
-        future.cancel()  # Ends the call if the wait was interrupted, for example by KeyboardInterrupt.
-
-
-def _read_collections(options: Any) -> None:
-    # A lazy collection, such as a Django query set, may block or use thread-local state, so the caller's thread reads it.
-    for name in ("tags", "limits", "depends_on"):
-        if name in options and isinstance(values := options[name], Iterable) and not isinstance(values, str):
-            options[name] = list(values)
-
-
 def _blocking(method: Callable[Concatenate[AsyncClient, _P], Coroutine[Any, Any, _T]]) -> Callable[Concatenate["Client", _P], _T]:
     def call(self: "Client", /, *args: _P.args, **kwargs: _P.kwargs) -> _T:
-        _read_collections(kwargs)
-        return _run(method(self._client, *args, **kwargs))
+        return run_blocking(method(self._client, *args, **kwargs))
 
     functools.update_wrapper(call, method)
     return call
@@ -50,15 +34,23 @@ def _blocking(method: Callable[Concatenate[AsyncClient, _P], Coroutine[Any, Any,
 def _iterating(
     method: Callable[Concatenate[AsyncClient, _P], AsyncIterator[_T]],
 ) -> Callable[Concatenate["Client", _P], Iterator[_T]]:
-    async def take(items: AsyncIterator[_T]) -> list[_T]:
+    async def take(item: Awaitable[_T]) -> list[_T]:
         try:
-            return [await anext(items)]
+            return [await item]
         except StopAsyncIteration:
             return []
 
     def iterate(items: AsyncIterator[_T]) -> Iterator[_T]:
-        while taken := _run(take(items)):
+        # Through these hooks, an event loop on the caller's thread would adopt the generator, and end it at its own shutdown.
+        hooks = sys.get_asyncgen_hooks()
+        try:
+            sys.set_asyncgen_hooks(None, None)
+            item = anext(items)
+        finally:
+            sys.set_asyncgen_hooks(*hooks)
+        while taken := run_blocking(take(item)):
             yield from taken
+            item = anext(items)
 
     def call(self: "Client", /, *args: _P.args, **kwargs: _P.kwargs) -> Iterator[_T]:
         return iterate(method(self._client, *args, **kwargs))
@@ -72,25 +64,29 @@ class _UnbatchedSession(Session):
         return await self.enqueue(path, job, None, None)
 
 
-class _DirectClient(AsyncClient):
-    """Has the settings of `client`, and enqueues without an event loop. A caller must hold `lock`."""
+class _BlockingClient(AsyncClient):
+    _event_transport = BlockingEventTransport
 
-    def __init__(self, client: AsyncClient) -> None:
-        self.lock = threading.Lock()
-        self.transport = BlockingTransport(
-            client._cluster, timeout_seconds=client._timeout_seconds, retry_seconds=client._retry_seconds
-        )
-        self._only_session = _UnbatchedSession(self.transport)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self._by_process: dict[int, Session] = {}  # uWSGI forks without running Python's fork hooks.
+
+    async def aclose(self) -> None:
+        if session := self._by_process.pop(os.getpid(), None):
+            await session.transport.aclose()
 
     def _session(self) -> Session:
-        return self._only_session
+        if session := self._by_process.get(os.getpid()):
+            return session
+        transport = BlockingTransport(self._cluster, timeout_seconds=self._timeout_seconds, retry_seconds=self._retry_seconds)
+        return self._by_process.setdefault(os.getpid(), _UnbatchedSession(transport))
 
 
 class Client:
     """A blocking client with the same arguments, methods and errors as `AsyncClient`.
 
-    Share one instance between threads, so that their enqueues are batched. It can be created and used before a fork.
-    Closing the client is optional.
+    Each call sends its own request on the calling thread. Share one instance between threads or greenlets, so that they reuse
+    its connections. It can be created and used before a fork. Closing the client is optional.
     """
 
     def __init__(
@@ -103,10 +99,9 @@ class Client:
         retry_for: Duration = 5,
         middleware: Sequence[Middleware] = (),
     ) -> None:
-        self._middleware = checked(middleware)
-        self._client = AsyncClient(servers, token=token, ca_file=ca_file, request_timeout=request_timeout, retry_for=retry_for)
-        self._direct = _DirectClient(self._client)
-        self._background_enqueues: list[None] = []  # Counts the calls in flight without needing a lock.
+        self._client = _BlockingClient(
+            servers, token=token, ca_file=ca_file, request_timeout=request_timeout, retry_for=retry_for, middleware=middleware
+        )
 
     def __enter__(self) -> "Client":
         return self
@@ -115,13 +110,8 @@ class Client:
         self.close()
 
     def close(self) -> None:
-        """Waits for the batches in flight and closes the connections. A later call opens new ones."""
-        _run(self._client.aclose())
-        if self._direct.lock.acquire(blocking=False):  # A connection that is in use is closed when the client is discarded.
-            try:
-                run_blocking(self._direct.transport.aclose())
-            finally:
-                self._direct.lock.release()
+        """Closes the idle connections now, and the others when their calls end. A later call opens new ones."""
+        run_blocking(self._client.aclose())
 
     @overload
     def enqueue(
@@ -154,42 +144,8 @@ class Client:
         **options: Unpack[JobOptions],
     ) -> EnqueuedJob:
         """Enqueues a job, and returns when a majority of the nodes has stored it. See `AsyncClient.enqueue`."""
-        name, job = resolve(queue, payload, options)
-        if not self._middleware:
-            return typed(queue, self._send_job(name, job, idempotency_key, wait_if_full))
-        with sending(self._middleware, name, [job], idempotency_key) as call:
-            call.results = [self._send_job(name, job, idempotency_key, wait_if_full, call.trace_parent)]
-        return typed(queue, call.results[0])
-
-    def _send_job(
-        self, queue: str, job: Json, key: str | None, wait_if_full: Duration | None, trace_parent: str | None = None
-    ) -> EnqueuedJob:
-        # A lone call has nothing to be batched with, so it is sent on this thread.
-        if not self._background_enqueues and self._direct.lock.acquire(blocking=False):
-            try:
-                return run_blocking(self._direct._send_job(queue, job, key, wait_if_full, trace_parent))
-            finally:
-                self._direct.lock.release()
-        self._background_enqueues.append(None)
-        try:
-            return _run(self._client._send_job(queue, job, key, wait_if_full, trace_parent))
-        finally:
-            self._background_enqueues.pop()
-
-    def enqueue_many(
-        self, queue: str, jobs: Iterable[NewJob], *, idempotency_key: str | None = None, wait_if_full: Duration | None = None
-    ) -> list[EnqueuedJob]:
-        """Enqueues all of the jobs or none, and returns their results in order. The limits are 1,000 jobs and 8 MiB."""
-        # A generator may block or use thread-local state, such as a database cursor, so it runs on the caller's thread.
-        jobs = list(jobs)
-        encoded = [job._encoded_for(queue) for job in jobs]
-        if not encoded or not self._middleware:
-            return list(map(typed, jobs, _run(self._client._send_jobs(queue, encoded, idempotency_key, wait_if_full))))
-        decoded = [json.loads(job) for job in encoded]
-        with sending(self._middleware, queue, decoded, idempotency_key) as call:
-            encoded = [encode(job) for job in decoded]
-            call.results = _run(self._client._send_jobs(queue, encoded, idempotency_key, wait_if_full, call.trace_parent))
-        return list(map(typed, jobs, call.results))
+        enqueue: Callable[..., Coroutine[Any, Any, EnqueuedJob]] = self._client.enqueue
+        return run_blocking(enqueue(queue, payload, idempotency_key=idempotency_key, wait_if_full=wait_if_full, **options))
 
     @overload
     def wait_for_result(self, job_id: EnqueuedTask[_T], timeout: Duration | None = None) -> _T: ...
@@ -199,8 +155,9 @@ class Client:
 
     def wait_for_result(self, job_id: str | EnqueuedJob, timeout: Duration | None = None) -> Any:
         """Waits until a job has succeeded, and returns its result. See `AsyncClient.wait_for_result`."""
-        return _run(self._client.wait_for_result(job_id, timeout))
+        return run_blocking(self._client.wait_for_result(job_id, timeout))
 
+    enqueue_many = _blocking(AsyncClient.enqueue_many)
     get_job = _blocking(AsyncClient.get_job)
     find_job = _blocking(AsyncClient.find_job)
     complete_job = _blocking(AsyncClient.complete_job)

@@ -70,7 +70,7 @@ _inherited_loops: list[asyncio.AbstractEventLoop | None] = []
 
 
 def background_loop() -> asyncio.AbstractEventLoop:
-    """Returns the event loop that all synchronous clients and workers of this process share, and starts it on first use."""
+    """Returns the event loop that all workers of this process share, and starts it on first use."""
     global _loop
     with _lock:
         if _loop is None:

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, ClassVar
 from urllib.parse import quote, urlsplit
 
-from ._blocking import BlockingConnection, run_blocking
+from ._blocking import BlockingConnections, run_blocking
 from ._connections import Connections, NoResponseError, Request, Sender
 from ._diagnosis import UNDELIVERABLE, Diagnosis, is_suspicious
 from ._errors import (
@@ -65,10 +65,20 @@ class Cluster:
         if token is not None and not _HEADER_VALUE.fullmatch(token):
             raise ValueError("The token is empty, or has surrounding spaces or characters other than printable ASCII.")
         self.headers = {} if token is None else {"Authorization": f"Bearer {token}"}
-        if ca_file or any(server.startswith("https:") for server in self.servers):
-            self.tls = ssl.create_default_context(cafile=ca_file or os.environ.get("RAFTQUEUE_CA") or None)
-        else:  # Loading the system's certificate authorities is slow.
-            self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        self._uses_tls = bool(ca_file) or any(server.startswith("https:") for server in self.servers)
+        ca_file = ca_file or os.environ.get("RAFTQUEUE_CA")
+        self._ca_file = Path(ca_file).absolute() if ca_file else None
+        self._tls = self._create_tls()
+
+    @property
+    def tls(self) -> ssl.SSLContext:
+        if not isinstance(self._tls, ssl.SSLContext):  # After gevent has replaced the class, older contexts are unusable.
+            self._tls = self._create_tls()
+        return self._tls
+
+    def _create_tls(self) -> ssl.SSLContext:
+        # Loading the system's certificate authorities is slow.
+        return ssl.create_default_context(cafile=self._ca_file) if self._uses_tls else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 
 
 def _is_url(server: str) -> bool:
@@ -196,7 +206,7 @@ class Transport:
                 pause = max(pause, reply.retry_after_seconds)
             if rounds > 0 and time.monotonic() + pause >= deadline:
                 break
-            await self._pause(pause)
+            await self.pause(pause)
         raise reply.error if ambiguous is None else _unknown_outcome(ambiguous, reply.error)
 
     async def _diagnose(self, diagnosis: Diagnosis, request: Request, server: str, failure: _Failure, is_final: bool) -> bool:
@@ -213,20 +223,20 @@ class Transport:
             return False
         if diagnosis.is_undeliverable:
             raise OutcomeUnknownError(f"The request keeps failing while others succeed: {failure.error}", code=UNDELIVERABLE)
-        await self._pause(pause)
+        await self.pause(pause)
         return True
 
     def _connect(self, server: str) -> Sender:
         return Connections(server, self._cluster.tls)
 
-    async def _pause(self, seconds: float) -> None:
+    async def pause(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
     async def _attempt(
         self, request: Request, server: str, timeout_seconds: float, wait_seconds: float, watch: NodeWatch | None
     ) -> Json | _Failure:
         if server not in self._connections:
-            self._connections[server] = self._connect(server)
+            self._connections.setdefault(server, self._connect(server))  # Another thread may have been faster.
         try:
             status, content = await self._connections[server].send(request, timeout_seconds, wait_seconds, watch)
         except NoResponseError as failure:
@@ -258,22 +268,20 @@ class BackgroundTransport(Transport):
 
 
 class BlockingTransport(Transport):
-    """Sends requests on the calling thread. Its coroutines never suspend."""
+    """Sends requests on the calling thread. Its coroutines never suspend, and threads can share it."""
 
-    def _connect(self, server: str) -> BlockingConnection:
-        return BlockingConnection(server, self._cluster.tls)
+    def _connect(self, server: str) -> Sender:
+        return BlockingConnections(server, self._cluster.tls)
 
-    async def _pause(self, seconds: float) -> None:
+    async def pause(self, seconds: float) -> None:
         time.sleep(seconds)
 
 
 def _probes_of(cluster: Cluster) -> ReadinessProbes:
     request = Request("GET", "/healthz/ready", cluster.headers, None)
-    connections: dict[int, BlockingConnection] = {}
+    connections = [BlockingConnections(server, cluster.tls) for server in cluster.servers]
 
     def probe(index: int) -> int:
-        if index not in connections:
-            connections[index] = BlockingConnection(cluster.servers[index], cluster.tls)
         try:
             return run_blocking(connections[index].send(request, PROBE_TIMEOUT_SECONDS, 0, None))[0]
         except NoResponseError:

@@ -81,17 +81,18 @@ def bad_job_in_batch(t):
     good = ["holder"]
     numbers = itertools.count()
 
-    def shared_a_request(bad_options, code):
+    def fails_alone(bad_options, code):
         calls = [t.call(f"job{next(numbers)}", **(bad_options if i == 10 else {})) for i in range(20)]
         results = producer.enqueue(calls)
         expect("the outcomes", outcomes(results), ["enqueued"] * 10 + ["failed"] + ["enqueued"] * 9)
         expect("the error code", results[10]["code"], code)
         good.extend(result["name"] for result in results if result["outcome"] == "enqueued")
-        return any(e.response.get("code") == code and len(e.request.get("jobs", [])) > 1 for e in proxy.exchanges)
+        was_shared = any(e.response.get("code") == code and len(e.request.get("jobs", [])) > 1 for e in proxy.exchanges)
+        return was_shared == t.batches_enqueues
 
     # Which calls share a request depends on timing, so the calls are repeated until the bad one was part of a batch.
-    until("an invalid job is batched", lambda: shared_a_request({"priority": 99}, "invalid_request"))
-    until("a conflicting job is batched", lambda: shared_a_request({"uniqueKey": "taken"}, "unique_conflict"))
+    until("an invalid job is batched", lambda: fails_alone({"priority": 99}, "invalid_request"))
+    until("a conflicting job is batched", lambda: fails_alone({"uniqueKey": "taken"}, "unique_conflict"))
     expect("the jobs", t.names(t.queue), sorted(good))
 
 

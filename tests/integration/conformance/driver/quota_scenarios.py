@@ -82,16 +82,17 @@ def enqueue_beyond_quota(t):
     proxy = t.proxy().open()
     producer = t.producer(servers=[proxy.url])
 
-    def shared_a_request():
+    def fails_alone():
         results = producer.enqueue(
             [t.call(f"job{len(proxy.exchanges)}.{i}", {"pad": "x" * 100_000 * (i == 5)}) for i in range(10)]
         )
         expect("the outcomes", [result["outcome"] for result in results], ["enqueued"] * 5 + ["failed"] + ["enqueued"] * 4)
         expect("the error code", results[5]["code"], "quota_exceeded")
-        return any(exchange.status == 429 and len(exchange.request.get("jobs", [])) > 1 for exchange in proxy.exchanges)
+        was_shared = any(exchange.status == 429 and len(exchange.request.get("jobs", [])) > 1 for exchange in proxy.exchanges)
+        return was_shared == t.batches_enqueues
 
     # Which calls share a request depends on timing.
-    until("the job that does not fit is batched", shared_a_request)
+    until("the job that does not fit is batched", fails_alone)
 
 
 SCENARIOS = [follow_up_waits_for_quota, waiting_for_quota_ends, enqueue_beyond_quota]

@@ -58,7 +58,7 @@ def no_node_is_ready(t):
     expect("the outcomes", outcomes(results), ["enqueued"] * 20)
     expect("the number of requests", sum(len(proxy.requests) for proxy in proxies), 20)
 
-    # A slow machine only lowers this rate. Python's `Client` probes separately for the call that runs on its caller's thread.
+    # A slow machine only lowers this rate.
     probes = max(len(proxy.probes) for proxy in proxies)
     require(f"the calls share probes ({probes})", probes <= 2 * (time.monotonic() - started_at) / PROBE_INTERVAL_SECONDS)
 

@@ -62,6 +62,11 @@ class Trial:
         proxy = self.proxy().open()
         return self.worker(servers=[proxy.url], **options), proxy
 
+    @property
+    def batches_enqueues(self):
+        """Python's synchronous client sends one request for each call."""
+        return self.language != "python-threads"
+
     def producer(self, *, retry_ms=LONG_MS, **connection):
         return self._start(Producer, ["produce", retry_ms], **connection)
 

@@ -1,7 +1,6 @@
 """The methods of `AsyncClient` that list jobs and manage queues and limits."""
 
 import abc
-import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
 from datetime import datetime
 from typing import Literal, TypeVar, Unpack
@@ -133,7 +132,7 @@ class Management(abc.ABC):
         """Waits until a bulk operation, such as a purge, is done."""
         polls = 0
         while (data := await self._request("GET", path_of("operations", operation_id)))["state"] != "done":
-            await asyncio.sleep(backoff_seconds(polls))
+            await self._pause(backoff_seconds(polls))
             polls += 1
         return Operation(data["matched"], data["changed"], data["skipped"])
 
@@ -186,3 +185,6 @@ class Management(abc.ABC):
 
     @abc.abstractmethod
     async def _request(self, method: str, path: str, body: bytes | None = None) -> Json: ...
+
+    @abc.abstractmethod
+    async def _pause(self, seconds: float) -> None: ...

@@ -1,20 +1,21 @@
 """The stream of job events."""
 
-import asyncio
+import abc
 import contextlib
+import http.client
 import json
 import re
-import ssl
-from collections.abc import AsyncGenerator
-from dataclasses import dataclass
+from collections.abc import AsyncGenerator, Awaitable, Callable
+from dataclasses import dataclass, replace
 from datetime import datetime
 from urllib.parse import urlencode
 
 import aiohttp
 
+from .._blocking import BlockingConnection
 from .._connections import NoResponseError, Request, Sender, watched_timeout
-from .._failover import NodeWatch
-from .._transport import Transport
+from .._failover import GrowingTimeout, NodeWatch
+from .._transport import BlockingTransport, Transport
 
 _IDLE_TIMEOUT_SECONDS = 40.0
 """A node writes to an idle stream every 15 seconds, so a longer silence means that the connection is dead."""
@@ -42,71 +43,106 @@ class JobEvent:
     at: datetime | None = None
 
 
-class EventTransport(Transport):
-    """Opens one stream with the usual failover. The sender that succeeds leaves its response in `stream`."""
+class EventTransport(Transport, abc.ABC):
+    """Opens one stream with the usual failover."""
 
-    session: aiohttp.ClientSession
-    stream: tuple[aiohttp.ClientResponse, NodeWatch | None]
     position: str | None
+    watch: NodeWatch | None
+    cleanup: contextlib.AsyncExitStack
 
     async def events(self, queue: str | None, after: str | None) -> AsyncGenerator[JobEvent, None]:
         self.position = after
-        async with aiohttp.ClientSession(cookie_jar=aiohttp.DummyCookieJar(), timeout=aiohttp.ClientTimeout()) as self.session:
-            while True:
+        while True:
+            async with contextlib.AsyncExitStack() as self.cleanup:
                 await self.request("GET", "/v1/events" + ("" if queue is None else "?" + urlencode({"queue": queue})))
-                response, watch = self.stream
-                with contextlib.closing(response):
-                    while (fields := await _read_fields(response, watch)) is not None:
-                        self.position = fields.get("id", self.position)  # An id without data marks how far the node has read.
-                        if event := _parse(fields):
-                            yield event
-                self._preferred = watch.replacement if watch and watch.replacement is not None else self._preferred + 1
-                await asyncio.sleep(_RECONNECT_DELAY_SECONDS)
+                while (fields := await self._read_message()) is not None:
+                    self.position = fields.get("id", self.position)  # An id without data marks how far the node has read.
+                    if event := _parse(fields):
+                        yield event
+            replacement = self.watch.replacement if self.watch else None
+            self._preferred = self._preferred + 1 if replacement is None else replacement
+            await self.pause(_RECONNECT_DELAY_SECONDS)
 
     def _connect(self, server: str) -> Sender:
-        return _Opener(self, re.sub("//[^/]*@", "//", server, count=1), self._cluster.tls)
+        return _Opener(self, re.sub("//[^/]*@", "//", server, count=1))
+
+    @abc.abstractmethod
+    async def open(self, server: str, request: Request, timeout_seconds: float) -> tuple[int, str, bytes]:
+        """Returns the status, the content type, and the body of an error. Adds the connection to `cleanup`."""
+
+    @abc.abstractmethod
+    async def _read_message(self) -> dict[str, str] | None:
+        """Returns the next complete message, or None if the connection has ended or its node is no longer ready."""
+
+
+class AsyncEventTransport(EventTransport):
+    async def open(self, server: str, request: Request, timeout_seconds: float) -> tuple[int, str, bytes]:
+        session = aiohttp.ClientSession(cookie_jar=aiohttp.DummyCookieJar(), timeout=aiohttp.ClientTimeout())
+        self.cleanup.push_async_callback(session.close)
+        try:
+            async with watched_timeout(timeout_seconds, self.watch):
+                self._response = response = await session.get(
+                    server + request.path, headers=request.headers, ssl=self._cluster.tls, allow_redirects=False
+                )
+                self.cleanup.callback(response.close)
+                return response.status, response.content_type, await response.read() if response.status >= 300 else b""
+        except (aiohttp.ClientError, OSError) as cause:
+            raise NoResponseError.caused_by(cause, server, sent=False) from cause
+
+    async def _read_message(self) -> dict[str, str] | None:
+        with contextlib.suppress(aiohttp.ClientError, OSError):
+            async with watched_timeout(_IDLE_TIMEOUT_SECONDS, self.watch):
+                return await _read_fields(self._response.content.readline)
+        return None
+
+
+class BlockingEventTransport(EventTransport, BlockingTransport):
+    async def open(self, server: str, request: Request, timeout_seconds: float) -> tuple[int, str, bytes]:
+        self._connection = BlockingConnection(server, self._cluster.tls, GrowingTimeout(timeout_seconds, timeout_seconds))
+        self.cleanup.callback(self._connection.close)
+        with self._connection.exchange(request, timeout_seconds, 0, self.watch) as response:
+            self._response = self.cleanup.enter_context(response)
+            return response.status, response.headers.get_content_type(), response.read() if response.status >= 300 else b""
+
+    async def _read_message(self) -> dict[str, str] | None:
+        async def read_line() -> bytes:
+            return self._response.readline()
+
+        self._connection.set_timeout(_IDLE_TIMEOUT_SECONDS, self.watch)
+        with contextlib.suppress(http.client.HTTPException, OSError):
+            return await _read_fields(read_line)
+        return None
 
 
 @dataclass
 class _Opener:
     owner: EventTransport
     server: str
-    tls: ssl.SSLContext
 
     async def send(
         self, request: Request, timeout_seconds: float, wait_seconds: float, watch: NodeWatch | None
     ) -> tuple[int, bytes]:
+        await self.aclose()  # The previous attempt may have left a connection.
         owner = self.owner
+        owner.watch = watch
         headers = request.headers | ({"Last-Event-ID": owner.position} if owner.position else {})
-        try:
-            async with watched_timeout(timeout_seconds, watch):
-                response = await owner.session.get(
-                    self.server + request.path, headers=headers, ssl=self.tls, allow_redirects=False
-                )
-                if response.status >= 300:
-                    return response.status, await response.read()
-        except (aiohttp.ClientError, OSError) as cause:
-            raise NoResponseError.caused_by(cause, self.server, sent=False) from cause
-        if response.content_type != "text/event-stream":
-            response.close()
-            return 200, b""  # The transport reports an invalid response.
-        owner.stream = response, watch
-        return 204, b""
+        status, content_type, error = await owner.open(self.server, replace(request, headers=headers), timeout_seconds)
+        if status >= 300:
+            return status, error
+        # The transport reports a 200 without a body as an invalid response.
+        return 204 if content_type == "text/event-stream" else 200, b""
 
     async def aclose(self) -> None:
-        """The connections belong to the owner's session."""
+        await self.owner.cleanup.aclose()
 
 
-async def _read_fields(response: aiohttp.ClientResponse, watch: NodeWatch | None) -> dict[str, str] | None:
-    """Returns the next complete message, or None if the connection has ended or its node is no longer ready."""
+async def _read_fields(read_line: Callable[[], Awaitable[bytes]]) -> dict[str, str] | None:
     fields: dict[str, str] = {}
-    with contextlib.suppress(aiohttp.ClientError, OSError):
-        async with watched_timeout(_IDLE_TIMEOUT_SECONDS, watch):
-            while (line := await response.content.readline()).endswith(b"\n"):
-                if not line.strip():
-                    return fields
-                name, _, value = line.decode().partition(":")
-                fields[name] = value.strip()
+    while (line := await read_line()).endswith(b"\n"):
+        if not line.strip():
+            return fields
+        name, _, value = line.decode().partition(":")
+        fields[name] = value.strip()
     return None
 
 

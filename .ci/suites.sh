@@ -19,7 +19,7 @@ shared=(src/RaftQueue.Server/OpenApi/v1.json src/*.{csproj,props} src/*/packages
 independent=(
   {CHANGELOG,CONTRIBUTING,SECURITY}.md {src,tests,jepsen-style-tests}/README.md docs findings cluster-config/examples
   {tests,jepsen-style-tests}/*.Tests tests/{golden,benchmarks}
-  tests/integration/{aspire,aspnet-host,dotnet-apps,node-apps,opentofu,platform,python-apps,resume,site,tour}
+  tests/integration/{aspire,aspnet-host,dotnet-apps,node-apps,opentofu,platform,python-apps,python-hosts,resume,site,tour}
   jepsen-style-tests/faults/memory .github site
 )
 
@@ -109,6 +109,7 @@ suite outbox-mysql      program $integration/outbox/mysql.sh           soak
 suite platform          program $integration/platform/run.sh            soak
 suite pushers           program $integration/platform/pushers.sh        soak
 suite python-apps       program $integration/python-apps/run.sh         soak
+suite python-hosts      program $integration/python-hosts/run.sh        soak
 suite aot-native        program "$integration/aot/run.sh --native"      soak
 suite aspire            program $integration/aspire/soak.sh             soak
 suite memory            program $faults/memory/run.sh                   soak

@@ -1,0 +1,1 @@
+"""A Django site whose pages call every kind of producer operation."""

@@ -287,3 +287,20 @@ class TaskTests(Case):
         jobs = [await self.death(job_id) for job_id in ids]
         self.assertEqual(list(cases), [job.error.splitlines()[0] for job in jobs])
         self.assertEqual([1, 1, 2], [job.attempt for job in jobs])
+
+
+class DeclarationTests(unittest.TestCase):
+    def test_two_files_cannot_share_a_queue_and_an_implicit_type(self):
+        def declare(file, queue, **options):
+            namespace = {"__file__": file} if file else {}
+            exec("import functools\n@functools.singledispatch\ndef run_task(order: int): pass", namespace)
+            raftqueue.task(queue, **options)(namespace["run_task"])
+
+        queue = new_name()
+        declare("billing.py", queue)
+        with self.assertRaisesRegex(ValueError, r"billing\.py and .*mail\.py.*type="):
+            declare("mail.py", queue)
+        declare("./billing.py", queue)  # A reload, or the main module under its own name
+        declare(None, queue)  # A notebook
+        declare("mail.py", new_name())
+        declare("mail.py", queue, type="run_task")

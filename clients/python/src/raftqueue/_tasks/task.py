@@ -2,6 +2,7 @@
 
 import functools
 import inspect
+import os
 from collections.abc import Awaitable, Callable, Coroutine
 from contextvars import ContextVar
 from typing import Any, Generic, ParamSpec, Protocol, TypeVar, Unpack, overload
@@ -20,6 +21,7 @@ _Returned = TypeVar("_Returned", covariant=True)
 _Result = TypeVar("_Result", covariant=True)
 
 _current_job: ContextVar[RunningJob] = ContextVar("raftqueue_job")
+_source_files: dict[tuple[str, str], str] = {}  # By queue and implicit type
 
 
 class Task(Generic[_P, _Returned, _Result]):
@@ -136,14 +138,30 @@ def task(queue: str, **options: Unpack[JobOptions]) -> _Decorator:
     Args:
         queue: The queue of the task's jobs.
         options: The defaults for the task's jobs. The default `type` is the function's name, without its module.
+
+    Raises:
+        ValueError: Another file has a task with the same queue and name, and neither has a `type`.
     """
     if not isinstance(queue, str):
         raise TypeError('Call the decorator with the queue: @raftqueue.task("queue")')
 
     def decorate(function: Callable[..., Any], /) -> Any:
+        if not options.get("type"):
+            _claim_name(function, queue)
         return Task(function, queue, options)
 
     return decorate
+
+
+def _claim_name(function: Callable[..., Any], queue: str) -> None:
+    """One file may repeat a declaration, because it can be reloaded, or be imported under two names. A notebook has no file."""
+    if file := getattr(inspect.unwrap(function), "__globals__", {}).get("__file__"):
+        file = os.path.realpath(file)
+        if (first := _source_files.setdefault((queue, function.__name__), file)) != file:
+            raise ValueError(
+                f"{first} and {file} both declare the task {function.__name__!r} in the queue {queue!r}, so one function would "
+                'run the jobs of both. Rename one, or pass type="…" to its decorator.'
+            )
 
 
 def current_job() -> RunningJob:

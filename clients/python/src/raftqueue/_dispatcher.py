@@ -9,11 +9,11 @@ from ._invocation import Invoker
 from ._job_run import STOPPED_REASON, Handler, JobRun, release_delay_ms
 from ._leasing import active_jobs, suspects
 from ._leasing.lease_api import LeaseApi
-from ._leasing.lease_keeper import LeaseKeeper
 from ._leasing.pending_outcomes import PendingOutcomes
 from ._leasing.prefetch import Prefetch
 from ._logs import LogCapture, logger
 from ._models import Json
+from ._process.green_threads import patching_error
 from ._process.watchdog import Watchdog
 from ._resuming.suspension import has_seen_suspension
 from ._running_job import RunningJob
@@ -145,8 +145,8 @@ class Dispatcher:
             self._watchdog.request_replacement(f"the handler of job {job.id} is stuck")
         state.notify()
 
-    def on_lost(self, lease: LeaseKeeper) -> None:
-        self._state.record_error(lease.denied)
+    def on_lost(self, error: Exception | None) -> None:
+        self._state.record_error(error)
 
     def on_postponed(self, run: JobRun, result: Json) -> None:
         if run.job.queue not in self._postponed:
@@ -220,6 +220,8 @@ class Dispatcher:
         handler = next(iter(handlers.values())) if job.type is None and len(handlers) == 1 else handlers.get(job.type)
         if handler is None:
             handler = handlers.get("*")
+        if error := patching_error():  # An earlier handler has imported a module that applies the patches.
+            self._state.record_error(error)
         if not self._state.is_leasing:
             run.release({"reason": STOPPED_REASON})
         elif handler is None:

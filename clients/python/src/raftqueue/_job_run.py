@@ -28,8 +28,11 @@ from ._running_job import RunningJob
 
 Handler = Callable[[RunningJob], Any]
 
-CLEANUP_SECONDS = 1.0
-"""How long an aborted handler has to clean up before its job is released without it."""
+CLEANUP_SECONDS = 4.0
+"""How long an aborted handler has to clean up before its job is released without it.
+
+With the default grace period, the release precedes the SIGKILL that Kubernetes sends after 30 seconds.
+"""
 
 STOPPED_REASON = "The worker stopped."
 
@@ -51,7 +54,8 @@ class RunObserver(Protocol):
 
     def on_stuck_changed(self, job: RunningJob, is_stuck: bool) -> None: ...
 
-    def on_lost(self, lease: LeaseKeeper) -> None: ...
+    def on_lost(self, error: Exception | None) -> None:
+        """The run no longer keeps its lease. `error` stops the worker."""
 
     def on_postponed(self, run: "JobRun", result: Json) -> None:
         """The run's follow-up jobs wait for a quota."""
@@ -148,7 +152,7 @@ class JobRun:
         if self._call:
             self._aborted, self._overdue_call = True, self._call
             self._cancel_handler("the grace period is over")
-            self._invoker.loop.call_later(CLEANUP_SECONDS, self._close, (None, None))
+            self._invoker.loop.call_later(CLEANUP_SECONDS, self._abandon_handler)
 
     def abandon(self) -> None:
         """Stops trying to report the outcome."""
@@ -188,6 +192,12 @@ class JobRun:
     async def enqueue(self, queue: str, job: bytes) -> Json:
         return await self._lease.enqueue(queue, job)
 
+    def _abandon_handler(self) -> None:
+        if self._call:
+            message = "The handler of job %s in queue %s is abandoned, because it did not end within %g seconds of the shutdown."
+            logger.warning(message, self.job.id, self.job.queue, CLEANUP_SECONDS)
+            self._close((None, None))
+
     def _cancel_handler(self, cause: str) -> None:
         self.job._cancelled = True
         if self._call:
@@ -217,7 +227,7 @@ class JobRun:
             resumable.end(*ending)
             if self.is_cancelled:
                 resumable.cancel_remaining_steps()
-            if not self._aborted and resumable.defer(lambda: self._end(ending)):
+            if self._call and resumable.defer(lambda: self._end(ending)):
                 return
         active_jobs.remove(self.job, self)  # The job can be leased again before the response to its outcome arrives.
         if self._watch:
@@ -300,6 +310,14 @@ class JobRun:
         self._keeper = self._invoker.loop.create_task(self._keep_lease())
 
     async def _keep_lease(self) -> None:
+        try:
+            await self._extend_until_lost()
+        except Exception as error:
+            self._lose(error)
+        else:
+            self._lose()
+
+    async def _extend_until_lost(self) -> None:
         while await self._lease.maintain():
             if self._timeout:
                 self._timeout.cancel()
@@ -308,17 +326,18 @@ class JobRun:
             if self.job.cancel_requested and not self.job.cancelled:
                 self._cancel_handler("the job was cancelled")
             await asyncio.sleep(self._lease.seconds_until_maintenance)
-        self._lose()
 
-    def _lose(self) -> None:
+    def _lose(self, error: Exception | None = None) -> None:
         if self.lost:
             return
         is_timeout = time.monotonic() >= self.timeout_at - _TIMEOUT_TOLERANCE_SECONDS
         cause = "the job exceeded its timeout" if is_timeout else "its lease expired or timed out"
+        if error is not None:
+            cause = "its lease cannot be extended"
         logger.warning("The handler of job %s is asked to stop, because %s. The job may run again elsewhere.", self.job.id, cause)
         self.lost = True
         self._cancel_handler(cause)
-        self._observer.on_lost(self._lease)
+        self._observer.on_lost(error or self._lease.denied)
 
     async def _succeed(self, value: object) -> BaseException | None:
         """Acks, snoozes or reschedules the job. Returns the error that fails the attempt if the outcome is invalid."""

@@ -13,13 +13,14 @@ from ._batch_handler import BatchFunction, BatchHandler
 from ._dispatcher import Dispatcher, Handlers
 from ._errors import AccessDeniedError, OutcomeUnknownError, RaftQueueError
 from ._invocation import Invoker
-from ._job_run import CLEANUP_SECONDS, Handler
+from ._job_run import Handler
 from ._leasing.lease_loop import LeaseLoop
 from ._logs import LogCapture, log_to_standard_error, logger
 from ._middleware.handling import wrap_batch_function, wrap_handler
 from ._middleware.isolation import isolate_permanent_errors
 from ._middleware.middleware import Middleware, checked
 from ._options import Duration, milliseconds, seconds, without_none
+from ._process.green_threads import patching_error
 from ._process.importing import refuse_during_import
 from ._process.signals import handle_signals, restore_signals
 from ._process.watchdog import Watchdog
@@ -35,6 +36,9 @@ _B = TypeVar("_B", bound=BatchFunction)
 _DEFAULT_CONCURRENCY = 10
 _SHUTDOWN_TIMEOUT_SECONDS = 10.0
 """How long a stopping worker tries to release jobs and report outcomes if the cluster does not respond."""
+
+_LEFTOVER_SECONDS = 1.0
+"""How long the tasks that outlive the worker have to react to their cancellation."""
 
 
 class Worker:
@@ -164,8 +168,8 @@ class Worker:
         Raises:
             AccessDeniedError: The token was revoked, or lacks the `work` role or one of the queues.
             RequestFailedError: The cluster rejected the worker's settings. Outages are retried indefinitely instead.
-            RuntimeError: A queue has no handler, or the call has no `__main__` guard and its module is being imported by
-                multiprocessing or the worker command.
+            RuntimeError: A queue has no handler, gevent or eventlet has patched the process, or the call has no `__main__`
+                guard and its module is being imported by multiprocessing or the worker command.
         """
         log_to_standard_error()
         # asyncio.run() would wait indefinitely for a handler that ignores its cancellation.
@@ -178,7 +182,7 @@ class Worker:
             if leftovers := asyncio.all_tasks(loop):
                 for task in leftovers:
                     task.cancel()
-                loop.run_until_complete(asyncio.wait(leftovers, timeout=CLEANUP_SECONDS))
+                loop.run_until_complete(asyncio.wait(leftovers, timeout=_LEFTOVER_SECONDS))
             loop.close()
             restore_signals()
 
@@ -188,6 +192,8 @@ class Worker:
         Cancelling the call stops the worker without a grace period. Running jobs are still released.
         """
         refuse_during_import()
+        if error := patching_error():
+            raise error
         if self._loop is not None:
             raise RuntimeError("A worker can be run only once.")
         if unhandled := [queue for queue, handlers in self._handlers.items() if not handlers]:
@@ -264,7 +270,7 @@ class Worker:
                 batches.stop()
             draining = state.until(lambda: state.grace_is_over or dispatcher.is_drained)
             await asyncio.gather(self._stop_leasing(leases, leasing), draining)
-            await dispatcher.abort(CLEANUP_SECONDS + _SHUTDOWN_TIMEOUT_SECONDS)
+            await dispatcher.abort(_SHUTDOWN_TIMEOUT_SECONDS)
         finally:
             if self._capture:
                 self._capture.uninstall()

@@ -10,6 +10,7 @@ from typing import Any
 from .._worker import Worker
 from .channel import SUPERVISED_VARIABLE
 from .child import run_child
+from .green_threads import patching_error
 from .importing import command_is_importing
 from .supervisor import supervise
 from .watchdog import Recycling
@@ -46,7 +47,11 @@ def run_worker(load: Callable[[], Worker], options: Mapping[str, Any]) -> None:
             return load()
         finally:
             command_is_importing.reset(token)
+            if error := patching_error():  # The patches can also break the import, with a misleading error.
+                raise error
 
+    if error := patching_error():  # A supervisor needs real threads too.
+        sys.exit(str(error))
     recycling = Recycling(options["max_jobs_per_process"], options["max_memory_mib"])
     if recycling.max_memory_mib and sys.platform == "win32":
         sys.exit("--max-memory-mib is not available on Windows.")

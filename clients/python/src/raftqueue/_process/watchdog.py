@@ -10,7 +10,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from .._job_run import CLEANUP_SECONDS, JobRun
+from .._job_run import JobRun
 from .._leasing import stuck_watch
 from .._state import WorkerState
 from .channel import Status
@@ -24,6 +24,7 @@ MIN_SILENCE_SECONDS = 30.0
 EXIT_REASON = "it was still running after its grace period"
 
 _HEARTBEAT_SECONDS = 1.0
+_TIMEOUT_MARGIN_SECONDS = 1.0
 
 
 @dataclass(frozen=True)
@@ -111,7 +112,7 @@ class Watchdog:
         deadline = now + _HEARTBEAT_SECONDS + self._silence_seconds, reason
         if run := min((run for run in self._runs if self._is_serial or not run.lost), key=_timeout_at, default=None):
             # If there may be other jobs, the process is killed only if it cannot even cancel the handler.
-            kill_at = run.timeout_at + CLEANUP_SECONDS + (0 if self._is_serial else stuck_watch.STUCK_SECONDS)
+            kill_at = run.timeout_at + _TIMEOUT_MARGIN_SECONDS + (0 if self._is_serial else stuck_watch.STUCK_SECONDS)
             if kill_at < deadline[0]:
                 deadline, self._deciding_run = (kill_at, f"job {run.job.id} exceeded its timeout"), run
         self._deadline = deadline

@@ -20,6 +20,7 @@ independent=(
   {CHANGELOG,CONTRIBUTING,SECURITY}.md {src,tests,jepsen-style-tests}/README.md docs findings cluster-config/examples
   {tests,jepsen-style-tests}/*.Tests tests/{golden,benchmarks}
   tests/integration/{aspire,aspnet-host,dotnet-apps,node-apps,opentofu,platform,python-apps,python-hosts,resume,site,tour}
+  tests/integration/{aspire,aspnet-host,dotnet-apps,node-apps,opentofu,platform,python-apps,resume,runtimes,site,tour}
   jepsen-style-tests/faults/memory .github site
 )
 
@@ -104,6 +105,7 @@ suite aspnet-host       program $integration/aspnet-host/run.sh         soak
 suite dotnet-apps       program $integration/dotnet-apps/run.sh         soak
 suite languages         program $integration/samples/languages.sh       soak
 suite node-apps         program $integration/node-apps/run.sh           soak
+suite runtimes          program $integration/runtimes/run.sh            soak
 suite opentofu          program $integration/opentofu/run.sh            soak
 suite outbox-mysql      program $integration/outbox/mysql.sh           soak
 suite platform          program $integration/platform/run.sh            soak

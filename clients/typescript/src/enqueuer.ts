@@ -1,6 +1,7 @@
 import { Batcher } from "./batcher.js";
 import { RequestFailedError } from "./errors.js";
 import type { Pipeline } from "./middleware.js";
+import { isRequestScoped } from "./settings.js";
 import { isRejection, type Transport } from "./transport.js";
 import type { EnqueueOptions } from "./types/client.js";
 import type { EnqueuedJob, JobOptions } from "./types/jobs.js";
@@ -57,7 +58,9 @@ export class Enqueuer {
     const item = serialize(job);
     // A ref is scoped to its request. In a shared request, it could link the jobs of unrelated callers.
     const usesRefs = job.ref !== undefined || job.dependsOn?.some((id) => id.startsWith("#"));
-    if (usesRefs || options.idempotencyKey !== undefined || options.waitMs !== undefined || options.traceparent !== undefined) {
+    const hasOwnOptions =
+      options.idempotencyKey !== undefined || options.waitMs !== undefined || options.traceparent !== undefined;
+    if (usesRefs || hasOwnOptions || isRequestScoped) {
       return (await this.#post(queue, item, options))[0]!;
     }
     return this.#batcher(queue).add(item, options.signal);

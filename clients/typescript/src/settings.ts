@@ -6,6 +6,11 @@ const environment = (name: string) => globalThis.process?.env[name] || undefined
 /** The edge runtime of Next.js has a `process` whose functions throw. */
 export const nodeProcess = () => ("EdgeRuntime" in globalThis ? undefined : globalThis.process);
 
+export const isWorkerd = "WebSocketPair" in globalThis;
+
+/** In these runtimes, timers and I/O end with the incoming request that started them, so calls must not share any work. */
+export const isRequestScoped = isWorkerd || "EdgeRuntime" in globalThis;
+
 /** Returns the base URLs of the servers, each with a trailing slash. */
 export function resolveServers(servers: ClientOptions["servers"]): string[] {
   servers ??= environment("RAFTQUEUE_SERVER") ?? "http://127.0.0.1:8001";

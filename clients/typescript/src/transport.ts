@@ -5,7 +5,7 @@ import { rootCause, type Exchange } from "./http/exchange.js";
 import { GrowingTimeout, NodeWatch, PROBE_TIMEOUT_MS, ReadinessProbes } from "./http/failover.js";
 import { fetchExchange } from "./http/fetch.js";
 import { nodeExchange } from "./http/node.js";
-import { requireAtLeast, resolveServers, resolveToken } from "./settings.js";
+import { isRequestScoped, requireAtLeast, resolveServers, resolveToken } from "./settings.js";
 import type { ClientOptions } from "./types/client.js";
 import { byteLength } from "./wire.js";
 import { parseJson } from "./values.js";
@@ -66,7 +66,7 @@ export class Transport {
     this.#servers = resolveServers(options.servers);
     this.#token = resolveToken(options.token);
     this.#exchange = (options.fetch ? undefined : nodeExchange(this.#servers)) ?? fetchExchange(options.fetch);
-    this.#probes = new ReadinessProbes(this.#servers.length, (index, signal) => this.#probe(this.#servers[index]!, signal));
+    this.#probes = this.#createProbes();
     const maxTimeoutMs = requireAtLeast("requestTimeoutMs", options.requestTimeoutMs ?? 60_000, 1);
     this.#requestTimeout = new GrowingTimeout(options.requestTimeoutMs ?? 15_000, maxTimeoutMs);
     this.urgentTimeout = new GrowingTimeout(Math.min(5_000, maxTimeoutMs), maxTimeoutMs);
@@ -78,6 +78,7 @@ export class Transport {
   async send<T>(request: ApiRequest): Promise<T> {
     validate(request);
     const count = this.#servers.length;
+    const probes = isRequestScoped ? this.#createProbes() : this.#probes;
     const timeout = request.isUrgent ? this.urgentTimeout : this.#requestTimeout;
     const { waitMs = 0 } = request;
     let timeoutMs = 0;
@@ -89,9 +90,9 @@ export class Transport {
       request.signal?.throwIfAborted();
       const index = (first + attempt) % count;
       // Within a round, only a slow but ready server raises the timeout, so that an outage is reported sooner.
-      if (index === first || this.#probes.wasReady((first + attempt - 1) % count)) timeoutMs = timeout.currentMs;
+      if (index === first || probes.wasReady((first + attempt - 1) % count)) timeoutMs = timeout.currentMs;
       if (request.isNewPoll && deadline === undefined) timeoutMs = timeout.initialMs;
-      const watch = count > 1 ? new NodeWatch(this.#probes, index, moves) : undefined;
+      const watch = count > 1 ? new NodeWatch(probes, index, moves) : undefined;
       const waitEndsAt = performance.now() + waitMs;
       const outcome = await this.#attempt(request, this.#servers[index]!, timeoutMs + waitMs, watch);
       const replacement = watch?.replacement;
@@ -141,6 +142,10 @@ export class Transport {
 
   #commonHeaders(): Record<string, string> {
     return this.#token === undefined ? {} : { Authorization: `Bearer ${this.#token}` };
+  }
+
+  #createProbes(): ReadinessProbes {
+    return new ReadinessProbes(this.#servers.length, (index, signal) => this.#probe(this.#servers[index]!, signal));
   }
 
   async #probe(server: string, signal: AbortSignal): Promise<number> {

@@ -225,13 +225,18 @@ describe("running jobs", { concurrency: true }, () => {
 
   for (const [kind, wait] of [
     ["observes", aborted],
+    ["slowly cleans up after", (signal) => aborted(signal).finally(() => new Promise((end) => setTimeout(end, 2_000)))],
     ["ignores", () => new Promise(() => {})],
   ]) {
     test(`after the grace period, a job whose handler ${kind} its signal is released with its log`, async (t) => {
       const started = gate();
-      const { id, stop } = await runJob(t, ({ signal, log }) => (log("begun"), started.open(signal), wait(signal)));
+      let hasEnded = false;
+      const run = ({ signal, log }) => (log("begun"), started.open(signal), wait(signal).finally(() => (hasEnded = true)));
+      const { id, stop, messages } = await runJob(t, run);
       const signal = await started.opened;
       await stop();
+      const warnings = messages.filter((message) => message.includes(id) && message.includes("is abandoned"));
+      assert.deepEqual([hasEnded, warnings.length], kind === "ignores" ? [false, 1] : [true, 0]);
       const { state, attempt } = await client.getJob(id);
       assert.deepEqual([state, attempt, signal.reason.code], ["ready", 0, "shutdown"]);
       assert.equal((await client.getJobLogs(id)).logs[0].message, "begun");
@@ -242,6 +247,18 @@ describe("running jobs", { concurrency: true }, () => {
     const { token } = await createToken(["enqueue"], ["q"]);
     const { done } = startWorker(t, { queues: ["q"], handlers: { run() {} } }, new RaftQueue({ token }));
     await assert.rejects(done, { name: "RequestFailedError", code: "forbidden" });
+  });
+
+  test("a worker that has failed says so while a job still runs", async (t) => {
+    const [queue, started] = [uniqueName(), gate()];
+    const { name, token } = await createToken(["work"], [queue]);
+    await client.enqueue(queue, {});
+    const handlers = { run: ({ signal }) => (started.open(), aborted(signal)) };
+    const { messages } = startWorker(t, { queues: [queue], leaseMs: 3_600_000, handlers }, new RaftQueue({ token }));
+    await started.opened;
+    await api("DELETE", `tokens/${name}`);
+    await client.enqueue(queue, {});
+    await until(() => messages.some((message) => /The worker is stopping.*unauthorized/.test(message)));
   });
 
   test("a revoked token aborts the handler and ends the worker", async (t) => {

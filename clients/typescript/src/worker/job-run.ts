@@ -33,7 +33,7 @@ import { watchHandler } from "./stuck.js";
 const MAX_ERROR_BYTES = 4 * 1024;
 
 /** How long a stopping worker waits for a handler whose lease is lost or whose grace period has ended. */
-const ABANDON_AFTER_MS = 1_000;
+const ABANDON_AFTER_MS = 4_000;
 
 const MIN_POSTPONEMENT_MS = 50;
 
@@ -100,7 +100,7 @@ export class JobRun {
   }
 
   #abort(code: JobAbortedError["code"]): void {
-    const { logger, stopping } = this.#worker;
+    const { logger, stopping, fail } = this.#worker;
     if (this.#handling && code !== "shutdown" && !this.#controller.signal.aborted)
       this.#cleanups.push(watchHandler(this.#worker, this.#job, code, this.#handling));
     this.#controller.abort(tolerateUnhandled(new JobAbortedError(code)));
@@ -108,7 +108,7 @@ export class JobRun {
       this.#isCancelRequested = true;
       return;
     }
-    const abandonSoon = () => this.#cleanups.push(after(ABANDON_AFTER_MS, () => this.#abandoned.resolve(SHUTDOWN)));
+    const abandonSoon = () => this.#cleanups.push(after(ABANDON_AFTER_MS, () => void this.#abandon().catch(fail)));
     this.#cleanups.push(onAbort(stopping, abandonSoon));
     if (code === "lease_lost") {
       logger.warn(
@@ -116,6 +116,13 @@ export class JobRun {
         about(this.#job),
       );
     }
+  }
+
+  async #abandon(): Promise<void> {
+    if (!this.#handling) return;
+    this.#abandoned.resolve(SHUTDOWN);
+    const message = `${this.#name} is abandoned, because its handler did not end within ${ABANDON_AFTER_MS} ms of the shutdown.`;
+    this.#worker.logger.warn(message, about(this.#job));
   }
 
   async #handle(handler: Handler, ready?: Promise<void>): Promise<Outcome> {

@@ -1,7 +1,7 @@
 import { after, deferred, onAbort, onNextTurn, sleep } from "../async.js";
 import { Enqueuer } from "../enqueuer.js";
 import type { Pipeline } from "../middleware.js";
-import { defaultWorkerName, requireAtLeast, requireInteger } from "../settings.js";
+import { defaultWorkerName, isWorkerd, requireAtLeast, requireInteger } from "../settings.js";
 import type { Transport } from "../transport.js";
 import type { WorkerOptions } from "../types/worker-options.js";
 import type { Handler } from "../types/worker.js";
@@ -16,6 +16,7 @@ import { PendingOutcomes } from "./pending-outcomes.js";
 import { MAX_JOBS, LeaseLoop, type Demand } from "./lease-loop.js";
 import { PostponedJobs } from "./postponed.js";
 import { Prefetch } from "./prefetch.js";
+import { routeRejectionsThroughEmit } from "./rejections.js";
 import { onTermination } from "./signals.js";
 import { StallWatch } from "./stall-watch.js";
 import { isSuspect, SUSPECT_PAUSE_MS, suspectRelease, suspects } from "./suspects.js";
@@ -63,6 +64,7 @@ export class Worker {
   #failure: { error: unknown } | undefined;
 
   constructor(client: WorkerContext["client"], transport: Transport, pipeline: Pipeline, options: WorkerOptions) {
+    if (isWorkerd) throw new TypeError("A worker cannot run in workerd, which would end its handlers with the current request.");
     const { queues, leaseMs, pullAheadMs, name = defaultWorkerName(), logger = consoleLogger } = options;
     if (!Array.isArray(queues) || queues.length === 0) throw new TypeError("queues must be an array with at least one queue.");
     requireFinite({ leaseMs });
@@ -87,8 +89,10 @@ export class Worker {
       deadline: this.#deadline.signal,
       hasFailed: () => this.#failure !== undefined,
       fail: (error) => {
-        this.#failure ??= { error };
+        if (this.#failure) return;
+        this.#failure = { error };
         this.#stopLeasing();
+        if (this.#running > 0) this.#logFailure(error);
       },
     };
     this.#leaseLoop = new LeaseLoop({ ...this.#context, request: { queues, leaseMs, worker: name } });
@@ -100,6 +104,7 @@ export class Worker {
   }
 
   async run(): Promise<void> {
+    routeRejectionsThroughEmit();
     this.#cleanups.push(onAbort(this.#options.signal, () => this.#shutDown()));
     if (this.#options.handleSignals ?? true) this.#handleSignals();
     this.#advance();
@@ -249,6 +254,15 @@ export class Worker {
       this.#unresolved--;
       this.#wake();
     })();
+  }
+
+  /** `run` throws the error only after the running jobs have ended, which can take hours. */
+  #logFailure(error: unknown): void {
+    try {
+      this.#context.logger.error(`The worker is stopping after its running jobs: ${error}`, { error });
+    } catch (loggerError) {
+      consoleLogger.error(`The worker is stopping after its running jobs, and its logger failed: ${loggerError}`, { error });
+    }
   }
 
   #handleSignals(): void {

@@ -122,6 +122,7 @@
     - href: reference/csharp.md
     - href: reference/python.md
     - href: reference/typescript.md
+    - href: reference/hosts.md
     - href: reference/schedules.md
     - href: reference/outbox.md
     - href: reference/kafka.md

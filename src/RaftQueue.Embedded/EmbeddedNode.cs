@@ -66,8 +66,8 @@ internal sealed class EmbeddedNode : IDisposable
             new SocketTransportFactory(Options.Create(sockets), loggers),
             loggers
         );
-        // A loop that waits for a hung disk cannot be stopped, and must not keep the application from exiting.
-        _stopped = new(() => Task.Run(StopOnceAsync).WaitAsync(StopTimeout));
+        _stopped = new(StopWithinTimeoutAsync);
+        StarvationGuard.AddNode();
     }
 
     public string Token { get; } = RandomNumberGenerator.GetHexString(64);
@@ -119,7 +119,19 @@ internal sealed class EmbeddedNode : IDisposable
         }
 
         _ = new CapacityMonitor(_server.Capacity, _server.Logger).RunAsync(_server.Stopping);
-        StarvationGuard.EnsureRunning();
+    }
+
+    private async Task StopWithinTimeoutAsync()
+    {
+        try
+        {
+            // A loop that waits for a hung disk cannot be stopped, and must not keep the application from exiting.
+            await Task.Run(StopOnceAsync).WaitAsync(StopTimeout).ConfigureAwait(false);
+        }
+        finally
+        {
+            StarvationGuard.RemoveNode();
+        }
     }
 
     private async Task StopOnceAsync()

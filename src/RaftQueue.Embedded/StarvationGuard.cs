@@ -12,13 +12,27 @@ internal static class StarvationGuard
     private const int MaxThreadsPerStep = 64;
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
 
-    private static int _isRunning;
+    private static readonly Lock Gate = new();
+    private static int _nodes;
+    private static bool _isRunning;
 
-    /// <summary>Starts the guard's thread, which all nodes of the process share.</summary>
-    public static void EnsureRunning()
+    /// <summary>Starts the guard's thread, which all nodes of the process share. <see cref="RemoveNode"/> must follow.</summary>
+    public static void AddNode()
     {
-        if (Interlocked.Exchange(ref _isRunning, 1) == 0)
-            new Thread(Run) { Name = "raftqueue pool", IsBackground = true }.UnsafeStart();
+        lock (Gate)
+        {
+            if (!_isRunning)
+                new Thread(Run) { Name = "raftqueue pool", IsBackground = true }.UnsafeStart();
+            _isRunning = true;
+            _nodes++;
+        }
+    }
+
+    /// <summary>After the last node, the thread restores the pool's minimum and ends.</summary>
+    public static void RemoveNode()
+    {
+        lock (Gate)
+            _nodes--;
     }
 
     private static void Run()
@@ -28,11 +42,18 @@ internal static class StarvationGuard
         while (true)
         {
             Thread.Sleep(Interval);
-            if (BlockedThreads.Count == 0)
+            if (BlockedThreads.Count == 0 || Volatile.Read(ref _nodes) == 0)
             {
                 if (added > 0)
                     ChangeMinimum(minimum => minimum - added);
                 added = 0;
+                lock (Gate)
+                {
+                    _isRunning = _nodes > 0;
+                    if (!_isRunning)
+                        return;
+                }
+
                 continue;
             }
 

@@ -16,18 +16,19 @@ internal sealed class JobWorkers(
 ) : IHostedLifecycleService, IDisposable
 {
     private readonly WorkerLifetime _lifetime = new(application);
+    private QueueWorker[] _workers = [];
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
         // No worker starts unless all registrations are valid.
-        QueueWorker[] workers =
+        _workers =
         [
             .. registrations.Select(handler => handler.ClientName).Distinct(StringComparer.Ordinal).SelectMany(CreateWorkers),
         ];
         _lifetime.RunWhenStarted(WorkerLifetime.GracePeriodWithin(host.Value.ShutdownTimeout), (stop, abort) =>
-            Task.WhenAll(workers.Select(worker => worker.RunAsync(stop, abort)))
+            Task.WhenAll(_workers.Select(worker => worker.RunAsync(stop, abort)))
         );
         return Task.CompletedTask;
     }
@@ -36,8 +37,11 @@ internal sealed class JobWorkers(
 
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
-        if (!await _lifetime.StopAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))
-            logger.LogWarning("Some jobs have not stopped in time. Each loses an attempt when its lease expires");
+        if (await _lifetime.StopAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))
+            return;
+        logger.LogWarning("Some jobs have not stopped in time. Each loses an attempt when its lease expires");
+        foreach (QueueWorker worker in _workers)
+            worker.LogAbandonedJobs();
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;

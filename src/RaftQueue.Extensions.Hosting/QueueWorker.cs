@@ -56,6 +56,8 @@ internal sealed class QueueWorker(
         }
     }
 
+    public void LogAbandonedJobs() => WorkerLifetime.LogAbandonedJobs(logger, client, [handlers.Queue]);
+
     /// <exception cref="ArgumentException">The configured concurrency is less than the size of a batch.</exception>
     public static WorkerOptions CreateOptions(JobHandlers handlers)
     {
@@ -114,7 +116,7 @@ internal sealed class QueueWorker(
         return JobOutcome.ReleaseUnstarted(GetReleaseDelay(job), $"The worker has no handler for jobs {kind}.");
     }
 
-    private void TrackLeaseRequest(RaftQueueException? error)
+    private void TrackLeaseRequest(Exception? error)
     {
         if (error is not null)
             failingQueues[handlers.Queue] = error;

@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using RaftQueue.Client;
 
 namespace RaftQueue.Extensions.Hosting;
 
@@ -22,6 +24,12 @@ internal sealed class WorkerLifetime(IHostApplicationLifetime application) : IDi
         shutdownTimeout == Timeout.InfiniteTimeSpan ? shutdownTimeout
         : shutdownTimeout > ReleaseTime * 2 ? shutdownTimeout - ReleaseTime
         : shutdownTimeout / 2;
+
+    public static void LogAbandonedJobs(ILogger logger, RaftQueueClient client, string[] queues)
+    {
+        foreach (Job job in ActiveHandlers.JobsOf(client).Where(job => queues.Contains(job.Queue, StringComparer.Ordinal)))
+            logger.LogWarning("Job {Queue}/{JobId} is abandoned, because its handler outlasted the shutdown", job.Queue, job.Id);
+    }
 
     /// <summary>Arranges for the workers to run. If the application fails to start, they never do.</summary>
     /// <param name="run">Receives a token that ends the leasing, and one that cancels the jobs after the grace period.</param>

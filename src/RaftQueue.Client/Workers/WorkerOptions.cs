@@ -74,9 +74,9 @@ public sealed record WorkerOptions
 
     /// <summary>
     /// Called after each lease request with its error, or with null on success. If this is set, a worker whose requests are
-    /// rejected keeps retrying with backoff instead of stopping.
+    /// rejected keeps retrying with backoff instead of stopping. It also receives an error that ends the leasing.
     /// </summary>
-    internal Action<RaftQueueException?>? OnLeaseRequest { get; init; }
+    internal Action<Exception?>? OnLeaseRequest { get; init; }
 
     /// <summary>While this returns true, the worker reports outcomes but starts no lease request. Must not block.</summary>
     internal Func<bool>? IsPaused { get; init; }

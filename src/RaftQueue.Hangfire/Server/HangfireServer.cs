@@ -93,6 +93,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
             "Jobs of queues {Queues} have not stopped in time, and run again when their leases expire",
             QueueNames
         );
+        WorkerLifetime.LogAbandonedJobs(_logger, _storage.Client, _options.Queues);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;

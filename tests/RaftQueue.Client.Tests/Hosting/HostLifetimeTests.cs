@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Client.Tests;
@@ -137,6 +138,36 @@ public sealed class HostLifetimeTests
         IHost host = await StartWithARunningJobAsync();
         host.Dispose();
         await Eventually.TrueAsync(() => _runs.Tokens.Single().IsCancellationRequested);
+    }
+
+    [Fact]
+    public async Task AnAbandonedHandlerIsNamedInTheLog()
+    {
+        using var log = new LogLines();
+        _runs.Handle = _ => _runs.Gate.Task;
+        using IHost host = Build(services =>
+            services.AddSingleton<ILoggerProvider>(log).Configure<HostOptions>(options => options.ShutdownTimeout = Opportunity)
+        );
+        await host.StartAsync();
+        await Eventually.TrueAsync(() => !_runs.Started.IsEmpty);
+        await host.StopAsync();
+        _runs.Gate.SetResult();
+        Assert.Single(log.From(LogLevel.Warning), line => line.Text.Contains("q/job1 is abandoned", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task AFailedWorkerIsUnhealthyWhileItsLastJobRuns()
+    {
+        int calls = 0;
+        _runs.Handle = token => Interlocked.Increment(ref calls) == 1 ? _runs.Gate.Task.WaitAsync(token) : Task.CompletedTask;
+        var failure = new InvalidOperationException("A callback's bug");
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
+        builder.Services.AddSingleton(_runs).AddRaftQueue(_ => _queue.Servers.Options());
+        builder.Services.AddJobHandler<int, Handler>("q", worker => worker with { OnFinished = (_, _, _) => throw failure });
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        var failing = host.Services.GetRequiredService<FailingQueues>();
+        await Eventually.TrueAsync(() => failing.GetValueOrDefault("q") == failure);
     }
 
     private async Task AssertReleasedAsync()

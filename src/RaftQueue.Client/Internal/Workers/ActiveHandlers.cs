@@ -7,19 +7,25 @@ namespace RaftQueue.Client;
 internal static class ActiveHandlers
 {
     private static readonly Lock Gate = new();
-    private static readonly HashSet<Key> Jobs = [];
+    private static readonly Dictionary<Key, Job> Jobs = [];
 
     /// <summary>Returns false if a handler of the job is running. Otherwise <see cref="Remove"/> must follow.</summary>
-    public static bool TryAdd(RaftQueueClient client, string jobId)
+    public static bool TryAdd(RaftQueueClient client, Job job)
     {
         lock (Gate)
-            return Jobs.Add(new Key(client, jobId));
+            return Jobs.TryAdd(new Key(client, job.Id), job);
     }
 
     public static void Remove(RaftQueueClient client, string jobId)
     {
         lock (Gate)
             Jobs.Remove(new Key(client, jobId));
+    }
+
+    public static Job[] JobsOf(RaftQueueClient client)
+    {
+        lock (Gate)
+            return [.. Jobs.Where(entry => entry.Key.Client == client).Select(entry => entry.Value)];
     }
 
     /// <summary>Job ids are unique only within a cluster.</summary>

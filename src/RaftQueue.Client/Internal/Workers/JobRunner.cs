@@ -166,7 +166,7 @@ internal sealed partial class JobRunner(
         {
             outcome = JobOutcome.ReleaseUnstarted();
         }
-        else if (ActiveHandlers.TryAdd(client, running.Job.Id))
+        else if (ActiveHandlers.TryAdd(client, running.Job))
         {
             try
             {

@@ -51,6 +51,13 @@ internal sealed partial class LeaseLoop(
                 && BlockingCalls.Run(() => client.ReleaseGrantedJobsAsync(request, key)) is { } failure
             )
                 options.OnError?.Invoke(failure);
+            runner.Failure?.Throw();
+        }
+        catch (Exception exception)
+        {
+            // The caller gets the exception only after the running jobs, which can take hours.
+            options.OnLeaseRequest?.Invoke(exception);
+            throw;
         }
         finally
         {

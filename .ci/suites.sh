@@ -19,8 +19,8 @@ shared=(src/RaftQueue.Server/OpenApi/v1.json src/*.{csproj,props} src/*/packages
 independent=(
   {CHANGELOG,CONTRIBUTING,SECURITY}.md {src,tests,jepsen-style-tests}/README.md docs findings cluster-config/examples
   {tests,jepsen-style-tests}/*.Tests tests/{golden,benchmarks}
-  tests/integration/{aspire,aspnet-host,dotnet-apps,node-apps,opentofu,platform,python-apps,python-hosts,resume,site,tour}
-  tests/integration/{aspire,aspnet-host,dotnet-apps,node-apps,opentofu,platform,python-apps,resume,runtimes,site,tour}
+  tests/integration/{aspire,aspnet-host,dotnet-apps,node-apps,opentofu,platform,python-apps,python-hosts}
+  tests/integration/{resume,runtimes,site,tour}
   jepsen-style-tests/faults/memory .github site
 )
 

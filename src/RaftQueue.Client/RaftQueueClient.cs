@@ -220,9 +220,18 @@ public sealed partial class RaftQueueClient : IDisposable
         );
 
     /// <summary>Retries a job without waiting for cancelled dependencies, if it runs after their failure.</summary>
-    internal Task<Job?> ForceRetryAsync(string id) =>
+    internal Task<Job?> ForceRetryAsync(string id) => SendRetryAsync(id, new RetryRequest(Force: true), ifVersion: null);
+
+    /// <summary>Retries a job with another resume state, unless it has changed since it was read.</summary>
+    internal Task<Job?> RetryWithStateAsync(Job job, JsonText state) =>
+        SendRetryAsync(job.Id, new RetryRequest(Force: false, state), job.Version);
+
+    private Task<Job?> SendRetryAsync(string id, RetryRequest body, long? ifVersion) =>
         FindAsync(
-            Post(JobPath(id) + "/retry", new RetryRequest(Force: true), ClientJson.Default.RetryRequest, NewKey()),
+            Post(JobPath(id) + "/retry", body, ClientJson.Default.RetryRequest, NewKey()) with
+            {
+                IfVersion = ifVersion,
+            },
             "job_not_found",
             ClientJson.Default.Job,
             CancellationToken.None

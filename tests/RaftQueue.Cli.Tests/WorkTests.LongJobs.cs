@@ -16,6 +16,7 @@ public sealed partial class WorkTests
         const string State =
             """{"steps":{"count":800,"notify":null},"cursors":{"line":300},"waits":{"w":{"first":0,"count":8}}"""
             + ""","order":{"count":1},"holds":{"count":[1,5]},"attempts":{"ship":2},"sleeps":{"pause":1797336000000}"""
+            + ""","after":{"step:ship":1}"""
             + ""","failures":{"card":{"type":"OSError","message":"declined"}},"contains":{"cursor:line":["step:notify"]}}""";
         string id = await EnqueueDyingAsync("resumed");
         await WorkAsync("resumed", $"""test -f "$RAFTQUEUE_STATE" && ! test -s "$RAFTQUEUE_STATE" && save '{State}'; exit 1""");

@@ -145,7 +145,7 @@ internal sealed record Page(
 
 internal sealed record BulkRequest(JobFilter Filter, BulkAction Action, bool All, string? To = null);
 
-internal sealed record RetryRequest(bool Force);
+internal sealed record RetryRequest(bool Force, JsonText? ResumeState = null);
 
 internal sealed record CompleteRequest(JsonText? Result, string? Error);
 

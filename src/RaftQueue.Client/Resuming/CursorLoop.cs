@@ -69,6 +69,7 @@ internal sealed class CursorLoop
                 || !document.Cursors.TryGet(_name, out JsonText previous)
                 || Encoding.UTF8.GetByteCount(position.Text) > Encoding.UTF8.GetByteCount(previous.Text);
             document = _run.Finish(document with { Cursors = document.Cursors.With(_name, position) }, _key, keys);
+            document = _run.Failures.NumberCall(document, _key);
             _run.Change(grows ? _run.WithinLimit(document, Subject) : document);
             while (_scope.Cursors is [.., var inner] && inner._openedAt > _beganAt)
             {

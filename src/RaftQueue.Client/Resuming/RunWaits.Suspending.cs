@@ -122,6 +122,7 @@ internal sealed partial class RunWaits
         run.ThrowIfDecided();
         if (_preparing.Find(each => each != call) is { } other)
             throw RejectConcurrent(call, other.Key);
+        document = run.Failures.NumberCall(document, call.Key);
         document = run.WithinLimit(run.Failures.MarkContinued(document), $"The {Keys.Describe(call.Key)}");
         (call.Suspension, _suspended) = (run.End(release with { State = document.ToJson() }), call);
     }

@@ -135,7 +135,8 @@ internal sealed partial class RunWaits(ResumableRun run)
             run.ThrowIfDecided();
             if (wait.DependsOn.Count == 0)
             {
-                run.RecordBranch(run.Failures.MarkContinued(DocumentWith(wait.Name, wait.Stored)), subject);
+                ResumeDocument numbered = run.Failures.NumberCall(DocumentWith(wait.Name, wait.Stored), call.Key);
+                run.RecordBranch(run.Failures.MarkContinued(numbered), subject);
                 return;
             }
 

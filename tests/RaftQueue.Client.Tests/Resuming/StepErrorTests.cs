@@ -42,7 +42,7 @@ public sealed class StepErrorTests : ResumingFixture
     {
         await RunAsync(() => OrderAsync(Runs == 1 ? Declined : null));
         await RetryAsync();
-        AssertRejected("only if the job's resume state is cleared", runs: 2);
+        AssertRejected("If it has compensated, enqueue a new job", runs: 2);
         Assert.Equal(["charge", "ship", "refund"], Ran);
     }
 
@@ -92,7 +92,11 @@ public sealed class StepErrorTests : ResumingFixture
         });
         AssertSucceeded("card", "save", "save");
         Assert.Equal(("card", "CardException", "no", "402", null), Assert.Single(seen.Distinct()));
-        Assert.Equal("""{"failures":{"card":{"type":"CardException","message":"no","details":402,"continued":true}}}""", stored);
+        Assert.Equal(
+            """{"failures":{"card":{"type":"CardException","message":"no","details":402,"continued":true}}"""
+                + ""","after":{"step:read":1}}""",
+            stored
+        );
     }
 
     [Theory]

@@ -43,6 +43,9 @@ internal sealed record ResumeDocument
     /// <summary>The <see cref="Keys"/> that were used directly in a step's body, or in a cursor's finished iterations.</summary>
     public Section<string[]> Contains { get; init; } = Section<string[]>.Empty;
 
+    /// <summary>For the key of each call that followed a final error, a number above that of the failed step.</summary>
+    public Section<int> After { get; init; } = Section<int>.Empty;
+
     public bool HasStepOutcomes => !Steps.Entries.IsEmpty || !Failures.Entries.IsEmpty;
 
     /// <summary>Returns the document of a leased job, or null if its state has another format.</summary>
@@ -128,13 +131,14 @@ internal sealed record ResumeDocument
             "holds" => document with { Holds = Read(value => value.Deserialize(types.Int64Array)) },
             "sleeps" => document with { Sleeps = Read(value => value.Deserialize(types.Int64)) },
             "contains" => document with { Contains = Read(value => value.Deserialize(types.StringArray)) },
+            "after" => document with { After = Read(value => value.Deserialize(types.Int32)) },
             _ => throw new JsonException(),
         };
 
         Section<T> Read<T>(Func<JsonElement, T?> read) => Section<T>.Read(member.Value, read);
     }
 
-    private ResumeDocument WithoutHistory(HashSet<string> names) =>
+    public ResumeDocument WithoutHistory(HashSet<string> names) =>
         this with
         {
             Failures = Failures.Without(names.Contains),
@@ -157,6 +161,7 @@ internal sealed record ResumeDocument
         Holds.Write(json, "holds", ResumeJson.Default.Int64Array);
         Sleeps.Write(json, "sleeps", ResumeJson.Default.Int64);
         Contains.Write(json, "contains", ResumeJson.Default.StringArray);
+        After.Write(json, "after", ResumeJson.Default.Int32);
         json.WriteEndObject();
         json.Flush();
         return buffer;

@@ -80,6 +80,9 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
         ResumeDocument marked = run.Failures.MarkContinued(run.Document);
         if (!ReferenceEquals(marked, run.Document))
             run.RecordBranch(marked, $"The call of {_step}");
+        ResumeDocument numbered = run.Failures.NumberCall(marked, _step.Key!);
+        if (!ReferenceEquals(numbered, marked))
+            run.Change(numbered);
     }
 
     private void AddToPending(bool isReplayed)

@@ -4,6 +4,7 @@ namespace RaftQueue.Client;
 internal sealed class StepFailures(ResumableRun run)
 {
     private readonly List<string> _delivered = [];
+    private readonly Dictionary<string, (RunScope Receiver, int Number)> _receipts = [];
     private readonly Dictionary<string, Exception> _originals = [];
 
     // The steps that were pending when a sibling's error was delivered. Its compensation may undo them too.
@@ -36,6 +37,7 @@ internal sealed class StepFailures(ResumableRun run)
 
         string name = Keys.NameOf(step.Key!);
         _delivered.Add(name);
+        _receipts[name] = (step.Parent, run.Document.After.GetOrDefault(step.Key!));
         return new StepException(name, failure);
     }
 
@@ -55,6 +57,24 @@ internal sealed class StepFailures(ResumableRun run)
         return document;
     }
 
+    /// <summary>Numbers a call above the failed steps whose errors its caller has received, for a retry from one.</summary>
+    public ResumeDocument NumberCall(ResumeDocument document, string key)
+    {
+        int number = 0;
+        foreach ((string name, _) in document.Failures.Entries)
+        {
+            if (_receipts.TryGetValue(name, out (RunScope Receiver, int Number) receipt) && IsWithin(run.Scope, receipt.Receiver))
+                number = Math.Max(number, receipt.Number + 1);
+        }
+
+        return number > 0 && number > document.After.GetOrDefault(key)
+            ? run.WithinLimit(document with { After = document.After.With(key, number) }, $"The {Keys.Describe(key)}")
+            : document;
+
+        static bool IsWithin(RunScope? scope, RunScope outer) =>
+            scope != null && (scope == outer || IsWithin(scope.Parent, outer));
+    }
+
     /// <summary>Adds to the handler's own failure what a retry will do about the steps that have failed.</summary>
     public JobOutcome.Failure Explain(JobOutcome.Failure failure)
     {
@@ -64,11 +84,14 @@ internal sealed class StepFailures(ResumableRun run)
         if (StepException.FindIn(failure.Exception) is { } left)
         {
             string headline = $"Step \"{left.StepName}\" failed permanently: {left.ErrorType}: {left.Message}";
-            string retry = stored.GetOrDefault(left.StepName) is { Continued: false }
+            Exception? original = _originals.GetValueOrDefault(left.StepName);
+            IEnumerable<string> inner = _originals.Keys.Where(each => _originals[each] == original);
+            string retry = inner.Append(left.StepName).All(each => stored.GetOrDefault(each) is { Continued: false })
                 ? "Retrying the job runs the step again."
-                : "The handler has acted on this error, so the step runs again only if the job's resume state is cleared.";
+                : "The handler has acted on this error, so a retry gets it again. If it has compensated, enqueue a new job. "
+                    + "Otherwise, use 'raftqueue job retry ID --from-step NAME'.";
             string note = $"The handler receives StepException, not the original class. {retry}";
-            if (_originals.TryGetValue(left.StepName, out Exception? original))
+            if (original is not null)
                 note += $"\n{original}";
             return failure with
             {

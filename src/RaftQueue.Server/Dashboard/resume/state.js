@@ -5,7 +5,8 @@ import { stateCounts } from '../flow/parts.js';
 import { count, dateTime, plural } from '../format.js';
 import { compact, inside, pretty } from '../json.js';
 import { Action } from '../parts.js';
-import { may } from '../session.js';
+import { may, mayEdit } from '../session.js';
+import { plannerOf, RetryFromStep } from './step-retry.js';
 
 const maxInlineLength = 60;
 
@@ -16,6 +17,7 @@ const entryChecks = {
   steps: () => true,
   cursors: () => true,
   contains: () => true,
+  after: Number.isInteger,
   order: Number.isInteger,
   holds: Array.isArray,
   attempts: Number.isInteger,
@@ -53,6 +55,11 @@ export function sectionsOf({ resumeState, dependencies = [] }) {
 
 export function ResumeState({ job, path, refresh }) {
   const sections = useMemo(() => sectionsOf(job), [job]);
+  const mayRetry = sections !== null && job.state === 'dead' && !job.movedTo && mayEdit();
+  const plans = useMemo(
+    () => mayRetry && sections.failures.map(([name]) => name).map(plannerOf(job.resumeState)),
+    [mayRetry, job.resumeState],
+  );
   if (job.resumeState === undefined) return null;
   const clear = async () => {
     await change('PATCH', path, { resumeState: null });
@@ -63,6 +70,11 @@ export function ResumeState({ job, path, refresh }) {
     text: 'The next run will start over. It will repeat the finished steps and sleeps, and enqueue the jobs of its waits again.',
     yes: 'Clear state',
   };
+  const failureRow = ([name, json], index) => [
+    name,
+    html`${failureOf(name, json)}
+      ${plans && html`<${RetryFromStep} name=${name} plan=${plans[index]} job=${job} path=${path} refresh=${refresh} />`}`,
+  ];
   const values = (entries) => entries.map(([name, json]) => [name, html`<${Value} name=${name} json=${json} />`]);
   return html`
     <section class="card resume" aria-label="Resume state">
@@ -71,7 +83,7 @@ export function ResumeState({ job, path, refresh }) {
         sections
           ? html`
           <${Section} title="Finished steps" rows=${values(sections.steps)} />
-          <${Section} title="Failed steps" rows=${sections.failures.map(([name, json]) => [name, failureOf(name, json)])} />
+          <${Section} title="Failed steps" rows=${sections.failures.map(failureRow)} />
           <${Section} title="Steps to retry"
             rows=${sections.attempts.map(([name, failures]) => [name, plural(failures, 'failed attempt')])} />
           <${Section} title="Cursors" rows=${values(sections.cursors)} />

@@ -49,13 +49,7 @@ internal static class JobCommand
                 Force
             )
         );
-        command.Add(
-            BuildChange(
-                "retry",
-                "Make a finished job ready again, whether it succeeded, is dead or was cancelled.",
-                static (run, id) => run.Client.RetryAsync(id)
-            )
-        );
+        command.Add(JobRetryCommand.Build());
         command.Add(
             BuildChange(
                 "change",

@@ -21,7 +21,7 @@ internal static class ResumeStateLines
             (string Name, string? Value)[] lines =
             [
                 .. from member in document.RootElement.EnumerateObject()
-                where member.Name is not ("contains" or "order" or "holds")
+                where member.Name is not ("contains" or "order" or "holds" or "after")
                 from entry in member.Value.EnumerateObject()
                 select Line(member.Name, entry),
             ];

@@ -3,8 +3,10 @@
 import http.client
 import itertools
 import json
+import os
 import secrets
 import signal
+import subprocess
 import time
 import uuid
 
@@ -20,6 +22,7 @@ class Cluster:
     def __init__(self, executable, directory, port, *, with_tokens=True):
         self.ports = [port, port + 1, port + 2]
         self.urls = [f"http://127.0.0.1:{port}" for port in self.ports]
+        self._executable = executable
         self._admin_token = secrets.token_hex(16) if with_tokens else None
         members = [{"Id": i + 1, "Http": url, "Peer": f"127.0.0.1:{port + 3 + i}"} for i, url in enumerate(self.urls)]
         self._nodes = [self._start(executable, directory, member, members) for member in members]
@@ -80,6 +83,11 @@ class Cluster:
         if response.status >= 400 and response.status not in allow:
             raise Failure(f"{method} {path} returned {response.status}: {content.decode()}")
         return json.loads(content) if content else None
+
+    def command(self, *arguments):
+        """Runs the command line as an administrator, and returns the completed process."""
+        environment = os.environ | {"RAFTQUEUE_SERVER": self.urls[-1], "RAFTQUEUE_TOKEN": self._admin_token}
+        return subprocess.run([self._executable, *arguments], env=environment, capture_output=True, text=True, check=False)
 
     def enqueue(self, queue, jobs):
         response = self.call("POST", f"/v1/queues/{queue}/jobs", {"jobs": jobs}, key=uuid.uuid4().hex)

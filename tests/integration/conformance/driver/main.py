@@ -22,7 +22,7 @@ import worker_scenarios
 from cluster import Cluster
 from failover_scenario import LeaderKiller, leader_killed
 from processes import kill_all
-from programs import examples
+from programs import examples, from_step
 from programs.comparison import generated_programs, mistakes_lose_no_work
 from trial import Trial
 from waiting import Failure
@@ -39,6 +39,7 @@ SCENARIOS = [
     *handler_scenarios.SCENARIOS,
     *response_scenarios.SCENARIOS,
     *examples.SCENARIOS,
+    *from_step.SCENARIOS,
 ]
 
 # A race needs an asynchronous handler.

@@ -48,7 +48,7 @@ class StepErrorTests(StepCase):
         saga = self.saga([PermanentError("No address.")])
         for handler in (saga, lambda job: job.step("order", saga, job)):
             job = await self.death(await self.begin(handler))
-            self.assertRegex(job.error, "(?s)No address.*Only clearing.*in act")
+            self.assertRegex(job.error, "(?s)No address.*a new job.*in act")
             await self.death(self.retry(job.id))
             self.assertEqual(["charge", "ship", "refund"], self.effects)
 

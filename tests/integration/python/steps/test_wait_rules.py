@@ -53,7 +53,8 @@ class WaitRuleTests(Case):
             job.wait_for_jobs("ship", children(1))
             return after_failure, after_wait
 
-        self.assertEqual([["failures"], ["failures", "steps", "waits"]], await self.result(await self.begin(handle)))
+        sections = [["after", "failures"], ["after", "failures", "steps", "waits"]]
+        self.assertEqual(sections, await self.result(await self.begin(handle)))
         self.assertEqual(["card"], charges)
 
     async def test_a_caught_error_of_the_function_of_a_wait_fails_the_attempt(self):

@@ -115,7 +115,7 @@ describe("a final error", { concurrency: true }, () => {
   });
 
   for (const [what, run, message] of [
-    ["in the handler", saga(down(3), down(1)), /^StepError: .*"ship".*RangeError: down\n.*Only clearing/],
+    ["in the handler", saga(down(3), down(1)), /^StepError: .*"ship".*RangeError: down\n.*a new job/],
     [
       "inside a step",
       (

@@ -67,7 +67,7 @@ class Cursor(Generic[_T]):
                 self._check_iteration(began_at)
                 self._names.contain(key, scope.take_keys(began_at), is_finished=True)
             scope.require_no_cancellation()
-            self._failures.mark_continued()
+            self._failures.mark_continued(key)
             state = control.state.with_entry("cursor", key.name, value)
             if (position := state.get(*key)) == self._initial:
                 self._check_restart()

@@ -9,7 +9,7 @@ from .._models import Json
 from .._options import without_none
 from .._outcomes import deciding_error, find_step_error
 from .run_control import RunControl
-from .scope import Call
+from .scope import Call, Key, Scope
 from .state import State
 
 _MAX_MESSAGE_CHARACTERS = 1000
@@ -23,7 +23,7 @@ class Failures:
 
     def __init__(self, control: RunControl) -> None:
         self._control = control
-        self._delivered: list[str] = []
+        self._delivered: dict[str, Scope] = {}  # The scope that received each failure.
         self._pending_at: dict[str, set[str]] = {}  # The steps that were pending when each failure was delivered.
         self._originals: dict[str, BaseException] = {}
 
@@ -57,21 +57,28 @@ class Failures:
     def deliver(self, call: Call, record: Json) -> StepError:
         name, enclosing = call.key.name, set(call.scope.lineage())
         self._pending_at[name] = {key.name for key, other in self._control.calls.items() if other.body not in enclosing}
-        self._delivered.append(name)
+        self._delivered[name] = call.scope
         return StepError(name, record["type"], record["message"], record.get("details"))
 
     def continued_state(self) -> State:
         """Returns the state in which the handler has acted on every error that it has received."""
         state = self._control.state
-        self._delivered = [name for name in self._delivered if state.has("failure", name)]
+        self._delivered = {name: scope for name, scope in self._delivered.items() if state.has("failure", name)}
         for name in set(self._delivered).union(*(self._pending_at[name] for name in self._delivered)):
             if state.has("failure", name) and not self._is_continued(name):
                 state = state.with_entry("failure", name, state.get("failure", name) | {"continued": True})
         return state
 
-    def mark_continued(self) -> None:
+    def mark_continued(self, key: Key) -> None:
         if (state := self.continued_state()) is not self._control.state:
             self._control.state, self._control.decided_sequence = state, state.sequence
+        self._control.state = self.with_call(state, key)
+
+    def with_call(self, state: State, key: Key) -> State:
+        """Numbers a call above the failed steps whose errors its caller has received, for a retry from one of them."""
+        after, scopes = state.members.get("after", {}), set(self._control.scope.lineage())
+        number = max((after.get(f"step:{name}", 0) + 1 for name, scope in self._delivered.items() if scope in scopes), default=0)
+        return state.with_entry("call", str(key), number) if number > after.get(str(key), 0) else state
 
     def prepare_for_retry(self) -> None:
         """Lets an operator's retry of the dead job run the failed steps again, unless the handler has acted on their errors."""
@@ -107,7 +114,8 @@ class Failures:
             f"The handler receives StepError rather than {error.type}. "
         )
         if any(map(self._is_continued, [error.step, *inner])):
-            note += "It has acted on the error, so a retry gets it again. Only clearing the job's resume state starts over."
+            note += "It has acted on the error, so a retry gets it again. If it has compensated, enqueue a new job. "
+            note += "Otherwise, use 'raftqueue job retry ID --from-step NAME'."
         else:
             note += "A retry of the job runs the step again."
         return note if original is None else f"{note}\n{describe(original, max_bytes=_MAX_NOTED_STACK_BYTES, with_stack=True)}"

@@ -8,7 +8,7 @@ from typing import Any, Literal
 from .._models import Json
 from .._options import ENCODING_ERRORS, encode
 
-Kind = Literal["step", "cursor", "wait", "sleep", "failure", "attempt", "order", "hold"]
+Kind = Literal["step", "cursor", "wait", "sleep", "failure", "attempt", "order", "hold", "call"]
 
 MAX_BYTES = 64 * 1024
 
@@ -106,7 +106,7 @@ def parse_state(stored: object) -> State:
 
 
 def _section_of(kind: Kind) -> str:
-    return kind if kind == "order" else kind + "s"
+    return {"order": "order", "call": "after"}.get(kind, kind + "s")
 
 
 def _without_empty(members: Json) -> Json:
@@ -153,4 +153,5 @@ _SECTIONS: dict[str, Callable[[object], bool]] = {
     "order": lambda rank: type(rank) is int and rank > 0,
     "holds": lambda hold: isinstance(hold, list) and len(hold) == 2 and all(type(each) is int and each >= 0 for each in hold),
     "contains": _is_names,
+    "after": lambda number: type(number) is int and number > 0,
 }

@@ -44,7 +44,7 @@ class StepCalls:
             else:
                 scope.require_no_cancellation()
                 control.suspend_if_stopping()
-                self._failures.mark_continued()
+                self._failures.mark_continued(key)
                 call.follows_progress = state.has_progressed
                 if is_detached:
                     record_holds(control, call)

@@ -60,7 +60,7 @@ class Suspension:
                 reason = valid_text(f"Sleeping: {key.quoted}", _MAX_REASON_BYTES)
                 self.start(key, end_ms, {"reason": reason}, f"started for {duration_ms} ms")
             self._require_alone(key)
-            self._failures.mark_continued()
+            self._failures.mark_continued(key)
             return True
 
     def start(self, key: Key, record: object, fields: Json, log_text: str) -> NoReturn:
@@ -90,7 +90,7 @@ class Suspension:
         key, record, fields, log_text = self._pending
         state = control.state
         if not state.has(*key):
-            state = self._failures.continued_state().with_entry(key.kind, key.name, record)
+            state = self._failures.with_call(self._failures.continued_state(), key).with_entry(key.kind, key.name, record)
             control.log(key, log_text)
         return fields | state.fields | ({"delayMs": max(0, record - control.run.now_ms)} if key.kind == "sleep" else {})
 

@@ -103,7 +103,7 @@ class Waits:
         with control.transaction():
             self._suspension.require_sequential(Key("wait", name))
             control.raise_if_ended()
-            self._failures.mark_continued()
+            self._failures.mark_continued(Key("wait", name))
             self._record(name, wait)
         return []
 

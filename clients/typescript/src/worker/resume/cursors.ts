@@ -36,6 +36,7 @@ export function openCursor(run: Resumption, name: string, initial: unknown): Cur
     run.recordBranch(() => failures.markContinued());
     run.change(() => {
       names.complete(key, scope, finished.startedAt);
+      failures.numberCall(key);
       state.set("cursors", name, next);
     });
     run.writer.saveSoon();

@@ -1,8 +1,8 @@
 import { StepError } from "../../errors.js";
 import { truncate } from "../../wire.js";
 import { describeError } from "../logging.js";
-import type { Scopes } from "./scopes.js";
-import { describe, nameOf, type ResumeState, type StoredFailure } from "./state.js";
+import type { Scope, Scopes } from "./scopes.js";
+import { describe, nameOf, type Key, type ResumeState, type StoredFailure } from "./state.js";
 import { findStepError, isPermanent } from "./step-errors.js";
 
 /** Leaves room for a note in the job's error, which is truncated. */
@@ -12,8 +12,8 @@ const MAX_HEADLINE_BYTES = 2_000;
 export class Failures {
   readonly #state: ResumeState;
   readonly #scopes: Scopes;
-  /** The tick of each delivery, by step. */
-  readonly #delivered = new Map<string, number>();
+  /** The tick and the receiver of each delivery, by step. */
+  readonly #delivered = new Map<string, { tick: number; scope: Scope }>();
   /** The stacks of the errors that became final in this run, by step. */
   readonly #stacks = new Map<string, string>();
 
@@ -30,19 +30,28 @@ export class Failures {
   }
 
   /** Builds the error from the stored record, so that it is the same in every run. */
-  deliver(name: string, failure: StoredFailure): StepError {
-    this.#delivered.set(name, this.#scopes.tick());
+  deliver(name: string, failure: StoredFailure, scope: Scope): StepError {
+    this.#delivered.set(name, { tick: this.#scopes.tick(), scope });
     return new StepError(name, failure.type, failure.message, failure.details);
   }
 
   /** Records that the handler has acted on the errors that it has received, so that they are never forgotten. */
   markContinued(state = this.#state): void {
     let latest = 0;
-    for (const [name, tick] of this.#delivered) {
+    for (const [name, { tick }] of this.#delivered) {
       if (this.#mark(name, state)) latest = tick;
       else this.#delivered.delete(name);
     }
     if (latest > 0) this.markPending(latest, state);
+  }
+
+  /** Numbers a call above the failed steps whose errors its caller has received, for a retry from one of them. */
+  numberCall(key: Key, state = this.#state): void {
+    const numberOf = (each: Key) => Number(state.get("after", each) ?? 0);
+    for (const [name, { scope }] of this.#delivered) {
+      if (!state.has("failures", name) || (scope.key && !this.#scopes.enclosing.includes(scope))) continue;
+      if (numberOf(key) <= numberOf(`step:${name}`)) state.set("after", key, numberOf(`step:${name}`) + 1);
+    }
   }
 
   /** The handler may also have compensated for the steps that were pending when it received an error at `tick`. */
@@ -93,8 +102,14 @@ export class Failures {
 
   #explainFinal(error: unknown, { step, type, message }: StepError): string {
     const summary = `The ${describe("steps", step)} failed permanently: ${type}: ${message}`;
-    const retry = this.#get(step)?.continued
-      ? "The handler has continued since, so a retry gets the same error. Only clearing the resume state runs the step again."
+    const isKept = (name: string): boolean => {
+      const failure = this.#get(name);
+      const inner = ((this.#state.get("contains", `step:${name}`) ?? []) as Key[]).filter((key) => key.startsWith("step:"));
+      return failure?.type === type && failure.message === message && (failure.continued || inner.map(nameOf).some(isKept));
+    };
+    const retry = isKept(step)
+      ? "The handler has continued since, so a retry gets the same error. If it has compensated, enqueue a new job. " +
+        "Otherwise, use 'raftqueue job retry ID --from-step NAME'."
       : "A retry of the job runs the step again.";
     const note = `The handler receives a StepError instead of the original class, so test its type. ${retry}`;
     const stack = this.#stacks.has(step) ? `\nCaused by: ${this.#stacks.get(step)}` : "";

@@ -3,7 +3,7 @@ import { copyValue } from "../../values.js";
 import { byteLength } from "../../wire.js";
 
 const MAX_BYTES = 64 * 1024;
-const SECTIONS = ["steps", "cursors", "waits", "sleeps", "failures", "attempts", "order", "holds", "contains"] as const;
+const SECTIONS = ["steps", "cursors", "waits", "sleeps", "failures", "attempts", "order", "holds", "contains", "after"] as const;
 
 export type Section = (typeof SECTIONS)[number];
 export type Kind = "step" | "cursor" | "wait" | "sleep";
@@ -148,6 +148,7 @@ export class ResumeState {
 /** Returns a phrase such as `step "charge"`. */
 export function describe(section: Section, name: string): string {
   if (section === "contains") return `the names inside ${describeKey(name as Key)}`;
+  if (section === "after") return describeKey(name as Key);
   if (section === "failures") return `the error details of ${describe("steps", name)}`;
   return `${section === "attempts" || section === "order" ? "step" : section.slice(0, -1)} ${JSON.stringify(name)}`;
 }
@@ -181,7 +182,7 @@ function isState(value: unknown): value is Partial<Record<Section, object>> {
   if (!isObject(value) || !Object.entries(value).every(isSection)) return false;
   const all = (section: Section, isEntry: (entry: unknown) => boolean) => Object.values(value[section] ?? {}).every(isEntry);
   const hasKeys = all("contains", (keys) => Array.isArray(keys) && keys.every((key) => typeof key === "string"));
-  const hasNumbers = (["sleeps", "attempts", "order"] as const).every((section) => all(section, Number.isInteger));
+  const hasNumbers = (["sleeps", "attempts", "order", "after"] as const).every((section) => all(section, Number.isInteger));
   const hasHolds = all("holds", (hold) => Array.isArray(hold) && hold.length === 2 && hold.every(Number.isInteger));
   return hasKeys && hasHolds && hasNumbers && all("failures", isFailure) && all("waits", isRange);
 }

@@ -23,6 +23,7 @@ export async function runStep(run: Resumption, name: string, action: StepAction,
   else {
     ending.throwIfEnding();
     run.recordBranch(() => failures.markContinued());
+    run.change(() => failures.numberCall(key));
   }
   const scope = scopes.open(key);
   scope.isReplay = isStored;
@@ -39,7 +40,7 @@ export async function runStep(run: Resumption, name: string, action: StepAction,
     scope.parent!.deliveredAt = scopes.tick();
     const failure = state.get("failures", name) as StoredFailure | undefined;
     if (failure?.continued) run.recordBranch(() => failures.markPending(scopes.tick()));
-    if (failure) throw failures.deliver(name, failure);
+    if (failure) throw failures.deliver(name, failure, scope.parent!);
     return state.get("steps", name);
   } finally {
     scopes.close(scope);

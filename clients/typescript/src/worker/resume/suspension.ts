@@ -67,7 +67,10 @@ export class Suspension {
     await this.#alone(key, async () => {
       const start = await plan();
       this.requireActive();
-      this.#start = start;
+      this.#start = (state) => {
+        this.#run.failures.numberCall(key, state);
+        return start(state);
+      };
       this.#run.ending.begin(new JobInterruptedError("waiting"));
     });
     throw this.#run.ending.interrupt();

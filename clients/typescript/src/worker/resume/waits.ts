@@ -65,6 +65,7 @@ export class Waits {
     if (jobs.length === 0) {
       this.#record(key, { first: this.#dependencies.length, count: 0, digest: await digest, followUps });
       this.#run.recordBranch(() => this.#run.failures.markContinued());
+      this.#run.change(() => this.#run.failures.numberCall(key));
       return [];
     }
     return this.#suspend(key, jobs.length, followUps, async () => {

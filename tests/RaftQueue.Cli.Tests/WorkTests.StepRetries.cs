@@ -1,0 +1,46 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftQueue.Client;
+using RaftQueue.Commands;
+
+namespace RaftQueue.Cli.Tests;
+
+/// <summary>Tests <c>raftqueue job retry --from-step</c>. The conformance suite does so with real workers.</summary>
+public sealed partial class WorkTests
+{
+    [Fact]
+    public void ARetryFromAStepEditsTheStateAsTheSharedCasesRequire()
+    {
+        string cases = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Support", "step-retries.json"));
+        Assert.All(JsonNode.Parse(cases)!.AsArray(), each =>
+        {
+            string json = $$"""{"id":"1","queue":"q","state":"dead","resumeState":{{each!["state"]}} }""";
+            Job job = JsonSerializer.Deserialize(json, ClientJson.Default.Job)!;
+            StepRetryPlan plan = StepRetryPlan.Of(ResumeDocument.Of(job)!, "ship");
+            Assert.Equal((string?)each["rejection"], plan.Rejection);
+            Assert.Equal(each["finished"].Deserialize<string[]>() ?? [], plan.Finished);
+            string edited = plan.State.ToJson().Text;
+            Assert.True(JsonNode.DeepEquals(each["edited"] ?? each["state"], JsonNode.Parse(edited)), edited);
+        });
+    }
+
+    [Fact]
+    public async Task ARetryFromAStepNeedsADeadJobWithAKnownStateThatHasNotChanged()
+    {
+        string id = await EnqueueDyingAsync("from-step");
+        string[] retry = ["job", "retry", id, "--from-step", "ship"];
+        Assert.Matches("must be dead", (await cluster.CommandAsync(retry)).Error);
+        await WorkAsync("from-step", """save '{"failures":{"ship":{"type":"E","message":"m"}}}'; exit 1""");
+        Assert.Matches("requires --from-step", (await cluster.CommandAsync("job", "retry", id, "--force")).Error);
+        Job stale = (await cluster.JsonAsync("job", id)).Deserialize(ClientJson.Default.Job)!;
+        Assert.Equal("{}", (await cluster.JsonAsync(retry)).GetProperty("resumeState").GetRawText());
+
+        await WorkAsync("from-step", """save '{"failures":{"ship":{"type":"E","message":"m"}},"newer":{"a":1}}'; exit 1""");
+        Assert.Matches("newer client", (await cluster.CommandAsync(retry)).Error);
+        using var client = new RaftQueueClient(cluster.Http(1));
+        RaftQueueException error = await Assert.ThrowsAnyAsync<RaftQueueException>(() =>
+            client.RetryWithStateAsync(stale, new JsonText("{}"))
+        );
+        Assert.Equal("version_mismatch", error.Code);
+    }
+}

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace RaftQueue.Client;
 
 public sealed partial class RaftQueueClient
@@ -8,11 +10,27 @@ public sealed partial class RaftQueueClient
     private readonly LeaseVerb<Release> _release;
     private readonly LeaseVerb<Reschedule> _reschedule;
 
+    // State writes can be large and slow, so plain extensions must not share their requests.
+    private readonly LeaseVerb<Extend> _writeState;
+
     /// <summary>Returns whether both clients use the same cluster. Test queues differ only in their handlers.</summary>
     internal bool HasSameServers(RaftQueueClient other) =>
         _options.Handler == other._options.Handler && _options.Servers.ToHashSet().SetEquals(other._options.Servers);
 
     internal LeaseVerb<Extend> Extensions => _extend;
+
+    /// <summary>Returns how many of the first outcomes fit into one lease request, which is at least one.</summary>
+    internal int CountThatFit(IEnumerable<object> outcomes) => _ack.CountThatFit(outcomes.Select(SizeOf));
+
+    private int SizeOf(object outcome) =>
+        outcome switch
+        {
+            Ack ack => _ack.SizeOf(ack),
+            Nack nack => _nack.SizeOf(nack),
+            _ => _reschedule.SizeOf((Reschedule)outcome),
+        };
+
+    private static int CountBytes(JsonText? value) => Encoding.UTF8.GetByteCount(value?.Text ?? "");
 
     /// <summary>
     /// Marks a job as succeeded. Concurrent calls are batched into shared requests, as are calls to the other lease operations.
@@ -41,7 +59,7 @@ public sealed partial class RaftQueueClient
 
     /// <summary>Extends a lease.</summary>
     public Task<LeaseResult> ExtendAsync(Extend extend, CancellationToken cancellationToken = default) =>
-        _extend.SendAsync(extend, cancellationToken);
+        (extend.ResumeState is null ? _extend : _writeState).SendAsync(extend, cancellationToken);
 
     /// <summary>Extends several leases.</summary>
     public Task<IReadOnlyList<LeaseResult>> ExtendAsync(

@@ -37,35 +37,36 @@ public sealed partial class RaftQueueClient : IDisposable
             options,
             "ack",
             acks => new LeaseItems { Acks = acks },
-            ack => (ack.Result?.Text.Length ?? 0) + Length(ack.Then) + Length(ack.Logs)
+            ack => CountBytes(ack.Result) + Length(ack.Then) + Length(ack.Logs)
         );
         _nack = new(
             _api,
             options,
             "nack",
             nacks => new LeaseItems { Nacks = nacks },
-            nack => (nack.Error?.Length ?? 0) + (nack.ResumeState?.Text.Length ?? 0) + Length(nack.Then) + Length(nack.Logs)
+            nack => (nack.Error?.Length ?? 0) + CountBytes(nack.ResumeState) + Length(nack.Then) + Length(nack.Logs)
         );
         _extend = new(
             _api,
             options,
             "extend",
             extends => new LeaseItems { Extends = extends },
-            extend => (extend.Progress?.Text.Length ?? 0) + (extend.ResumeState?.Text.Length ?? 0) + Length(extend.Logs)
+            extend => (extend.Progress?.Text.Length ?? 0) + CountBytes(extend.ResumeState) + Length(extend.Logs)
         );
+        _writeState = _extend.WithOwnBatches();
         _release = new(
             _api,
             options,
             "release",
             releases => new LeaseItems { Releases = releases },
-            release => (release.Reason?.Length ?? 0) + (release.ResumeState?.Text.Length ?? 0) + Length(release.Then)
+            release => (release.Reason?.Length ?? 0) + CountBytes(release.ResumeState) + Length(release.Then)
         );
         _reschedule = new(
             _api,
             options,
             "reschedule",
             again => new LeaseItems { Reschedules = again },
-            again => (again.Payload?.Text.Length ?? 0) + Length(again.Then) + Length(again.Logs)
+            again => CountBytes(again.Payload) + Length(again.Then) + Length(again.Logs)
         );
     }
 

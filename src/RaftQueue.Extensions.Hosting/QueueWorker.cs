@@ -17,8 +17,6 @@ internal sealed class QueueWorker(
 )
 {
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan MinReleaseDelay = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MaxReleaseDelay = TimeSpan.FromMinutes(5);
 
     private readonly RecentMessages _errors = new();
     private readonly ConcurrentDictionary<string, bool> _unknownTypes = new(StringComparer.Ordinal);
@@ -68,23 +66,6 @@ internal sealed class QueueWorker(
         return options;
     }
 
-    /// <summary>
-    /// Returns the delay for releasing a job that has no handler in this application. The delay is half the time since the job
-    /// was first released, between one second and five minutes, so it starts short and grows while no worker handles the job.
-    /// </summary>
-    internal static TimeSpan GetReleaseDelay(Job job)
-    {
-        DateTimeOffset[] starts =
-        [
-            .. job
-                .Attempts.Reverse()
-                .TakeWhile(attempt => attempt.Outcome is "running" or "released")
-                .Select(attempt => attempt.StartedAt),
-        ];
-        long elapsedTicks = starts.Length == 0 ? 0 : (starts[0] - starts[^1]).Ticks;
-        return TimeSpan.FromTicks(Math.Clamp(elapsedTicks / 2, MinReleaseDelay.Ticks, MaxReleaseDelay.Ticks));
-    }
-
     private async Task<JobOutcome> HandleAsync(RunningJob running, CancellationToken cancellationToken)
     {
         if (handlers.Find(running.Job.Type) is not { } handler)
@@ -113,7 +94,7 @@ internal sealed class QueueWorker(
             );
         }
 
-        return JobOutcome.ReleaseUnstarted(GetReleaseDelay(job), $"The worker has no handler for jobs {kind}.");
+        return JobOutcome.ReleaseUnstarted(UnknownJobs.GetReleaseDelay(job), $"The worker has no handler for jobs {kind}.");
     }
 
     private void TrackLeaseRequest(Exception? error)
@@ -158,12 +139,13 @@ internal sealed class QueueWorker(
             logger.Log(
                 isDead ? LogLevel.Error : LogLevel.Warning,
                 exception,
-                "Job {Queue}/{JobId} {Outcome}, attempt {Attempt} of {MaxAttempts}: {Error}",
+                "Job {Queue}/{JobId} {Outcome}, attempt {Attempt}, failure {Failures} of {MaxAttempts}: {Error}",
                 job.Queue,
                 job.Id,
                 isDead ? "is dead" : "failed and will be retried",
                 job.Attempt,
-                running.AttemptLimit,
+                running.FailuresSinceProgress + 1,
+                job.MaxAttempts,
                 exception?.Message ?? failure.Error
             );
         }

@@ -32,6 +32,18 @@ public sealed partial class WorkTests
     }
 
     [Fact]
+    public async Task ALargeStateIsAbbreviated()
+    {
+        string id = await EnqueueDyingAsync("abbreviated");
+        string steps = string.Join(",", Enumerable.Range(1, 50).Select(i => $"\"s{i}\":\"{new string('x', 1000)}\""));
+        await WorkAsync("abbreviated", "save '{\"steps\":{" + steps + "}}'; exit 1");
+        Assert.Matches(
+            "steps: +30 more.*--json.*\n(step: +s[345][0-9] = \"x{100,200}….*\n){20}",
+            (await cluster.CommandAsync("job", id)).Ok()
+        );
+    }
+
+    [Fact]
     public async Task TheStateIsStoredWhileTheCommandRunsAndWhenItIsStopped()
     {
         string id = await EnqueueAsync("interrupted");
@@ -51,11 +63,11 @@ public sealed partial class WorkTests
     public async Task AnInvalidStateIsReportedAndTheStoredOneRemains()
     {
         string id = await EnqueueDyingAsync("garbled");
-        await WorkAsync("garbled", """save "\"$(printf %65534s)\""; exit 1""");
+        await WorkAsync("garbled", """save "\"$(printf %1048574s)\""; exit 1""");
         (string Script, string Reason)[] cases =
         [
             ("""save '{"line":'""", "it is not one JSON value"),
-            ("""save "\"$(printf %65535s)\"" """, "it exceeds 64 KiB"),
+            ("""save "\"$(printf %1048575s)\"" """, "it exceeds 1 MiB"),
             (""": > "$RAFTQUEUE_STATE" """, "the file is empty"),
             ("save null", "it is null"),
         ];
@@ -65,7 +77,7 @@ public sealed partial class WorkTests
             await WorkAsync("garbled", script + "; exit 3");
             JsonElement job = await cluster.JsonAsync("job", id);
             Assert.Matches($"^RAFTQUEUE_STATE was not stored: {reason}.*\nexit code 3$", job.GetProperty("error").GetString());
-            Assert.Equal(65_536, job.GetProperty("resumeState").GetRawText().Length);
+            Assert.Equal(1 << 20, job.GetProperty("resumeState").GetRawText().Length);
         }
 
         (await cluster.CommandAsync("job", "retry", id)).Ok();

@@ -5,7 +5,7 @@ namespace RaftQueue.Client;
 /// <param name="options">Determines how long items without a definite result are retried.</param>
 /// <param name="name">The last segment of the request path.</param>
 /// <param name="body">Builds the request body from the items.</param>
-/// <param name="length">Returns the length of an item's variable content, in characters.</param>
+/// <param name="length">Estimates the size of an item's variable content, in bytes.</param>
 internal sealed class LeaseVerb<TItem>(
     ApiClient api,
     RaftQueueClientOptions options,
@@ -15,9 +15,10 @@ internal sealed class LeaseVerb<TItem>(
 )
 {
     private const int MaxItems = 1000;
-    private const int MaxBytes = 4 << 20;
 
     private readonly string _probe = $$"""{"{{name}}s":[{"token":"probe"}]}""";
+
+    private int MaxBytes => Math.Min(4 << 20, options.MaxBatchBytes);
 
     /// <summary>
     /// Batches the items of concurrent callers. It is created lazily without a lock, because a duplicate batcher from a race is
@@ -36,6 +37,8 @@ internal sealed class LeaseVerb<TItem>(
             ShouldSplit = static exception => exception.ShouldSplitIdempotentItems,
         };
 
+    public LeaseVerb<TItem> WithOwnBatches() => new(api, options, name, body, length);
+
     /// <summary>Sends an item, batched with those of concurrent callers.</summary>
     public Task<LeaseResult> SendAsync(TItem item, CancellationToken cancellationToken) =>
         Batcher.SendAsync(item, cancellationToken);
@@ -49,10 +52,12 @@ internal sealed class LeaseVerb<TItem>(
         SendAsync(items, canBeSplit: false, cancellationToken);
 
     /// <summary>Returns how many of the first items fit into one request, which is at least one.</summary>
-    public int CountThatFit(IEnumerable<TItem> items)
+    public int CountThatFit(IEnumerable<TItem> items) => CountThatFit(items.Select(SizeOf));
+
+    public int CountThatFit(IEnumerable<int> sizes)
     {
         long bytes = 0;
-        return Math.Max(1, items.Take(MaxItems).TakeWhile(item => (bytes += SizeOf(item)) <= MaxBytes).Count());
+        return Math.Max(1, sizes.Take(MaxItems).TakeWhile(size => (bytes += size) <= MaxBytes).Count());
     }
 
     /// <summary>Sends items. If <paramref name="canBeSplit"/> is true, the caller splits a request that is too large.</summary>
@@ -110,7 +115,7 @@ internal sealed class LeaseVerb<TItem>(
         return results;
     }
 
-    private int SizeOf(TItem item) => 100 + length(item);
+    public int SizeOf(TItem item) => 100 + length(item);
 
     private ApiRequest RequestOf(LeaseItems items, bool canBeSplit) =>
         new(HttpMethod.Post, "v1/leases/" + name)

@@ -34,7 +34,7 @@ public sealed class JobCursor<T>
     /// <exception cref="JobInterruptedException">The worker is stopping. The position is stored.</exception>
     /// <exception cref="OperationCanceledException">The lease is lost, or the job was cancelled.</exception>
     /// <exception cref="InvalidOperationException">
-    /// The position cannot be serialized, the job's state would exceed 64 KiB, or the call is in another step than the one that
+    /// The position cannot be serialized, the job's state would exceed 1 MiB, or the call is in another step than the one that
     /// opened the cursor. Or the iteration has added a follow-up job, left a step running, or advanced a cursor that it did not
     /// open. Or the cursor returns to its initial position, or a transaction is open. The job fails permanently.
     /// </exception>

@@ -8,6 +8,8 @@ internal sealed partial class JobRun
 
     // Only one request at a time carries log lines, so that the cluster receives them once and in order.
     private bool _isStepSendingLogs;
+    private Task<bool>? _writing;
+    private Task? _storingCursors;
 
     /// <summary>Whether the cluster has a test's clock, which does not advance with real time.</summary>
     public bool HasTestClock { get; set; }
@@ -25,30 +27,71 @@ internal sealed partial class JobRun
     /// <exception cref="RaftQueueException">The cluster rejected the state.</exception>
     public async Task StoreStateAsync()
     {
-        CancellationToken cancellationToken = HandlerToken;
         UnsentState state = RunningJob.GetOrCreateState();
-        while (WithState(new Extend(RunningJob.Token, _duration)) is { ResumeSequence: not null } extend)
+        for (long sequence = state.Sequence; !state.IsConfirmed(sequence) && state.Rejection is null; )
         {
             if (_isHandled)
                 throw new InvalidOperationException("The handler has returned without awaiting a step.");
-            try
-            {
-                LeaseResult result = await ExtendWithLogsAsync(extend, cancellationToken).ConfigureAwait(false);
-                if (OnStateSent(extend, result))
-                    return;
-            }
-            catch (RaftQueueException exception)
-            {
-                RejectStateIfCause(extend, exception);
-                _options.OnError?.Invoke(exception);
-            }
 
-            if (state.Rejection is null)
-                await Task.Delay(Worker.ErrorDelay, cancellationToken).ConfigureAwait(false);
+            // A job that may only finish cannot store a state, but no other worker runs it either.
+            if (await JoinWriteAsync(withLogs: true).ConfigureAwait(false))
+                return;
         }
 
         if (state.Rejection is { } rejection)
             throw rejection;
+    }
+
+    /// <summary>Stores the changes that no step waits for. The keeper starts this on the pool, and never waits for it.</summary>
+    private async Task StoreCursorsAsync()
+    {
+        try
+        {
+            await JoinWriteAsync(withLogs: false).ConfigureAwait(false);
+        }
+        catch (Exception exception) when (exception is not OperationCanceledException)
+        {
+            Fail(exception);
+        }
+    }
+
+    /// <summary>Concurrent steps share one write at a time. Returns whether the job may only finish.</summary>
+    private Task<bool> JoinWriteAsync(bool withLogs)
+    {
+        lock (_lock)
+            return _writing is { IsCompleted: false } ? _writing : _writing = Task.Run(() => WriteAsync(withLogs));
+    }
+
+    private async Task<bool> WriteAsync(bool withLogs)
+    {
+        UnsentState state = RunningJob.State!;
+        if (_isHandled || state.Next() is not var (json, sequence, progressed))
+            return false;
+        var extend = new Extend(RunningJob.Token, _duration)
+        {
+            ResumeState = json,
+            ResumeSequence = sequence,
+            Progressed = progressed,
+        };
+        try
+        {
+            LeaseResult result = await (
+                withLogs ? ExtendWithLogsAsync(extend, HandlerToken) : _client.ExtendAsync(extend, HandlerToken)
+            ).ConfigureAwait(false);
+            OnStateSent(state, sequence, result);
+            if (result.Status == LeaseStatus.Ok || result.MayFinish)
+                return result.MayFinish;
+        }
+        catch (RaftQueueException exception)
+        {
+            if (exception is { ShouldSplitIdempotentItems: true, IsAccessDenied: false })
+                state.Reject(exception);
+            _options.OnError?.Invoke(exception);
+        }
+
+        if (state.Rejection is null)
+            await Task.Delay(Worker.ErrorDelay, HandlerToken).ConfigureAwait(false);
+        return false;
     }
 
     /// <summary>Sends a step's log line with its outcome, so that a crash rarely loses the line.</summary>
@@ -80,8 +123,7 @@ internal sealed partial class JobRun
             RunningJob.Logs!.Confirm();
     }
 
-    /// <summary>Returns whether the handler may continue.</summary>
-    private bool OnStateSent(Extend extend, LeaseResult result)
+    private void OnStateSent(UnsentState state, long sequence, LeaseResult result)
     {
         if (result is { Status: LeaseStatus.LeaseLost, MayFinish: false })
         {
@@ -89,39 +131,13 @@ internal sealed partial class JobRun
             throw new OperationCanceledException("The job's lease is lost.");
         }
 
-        RecordStateResult(extend, result);
         lock (_lock)
             CancelIfRequested(result);
-
-        // A job that may only finish cannot store a state, but no other worker runs it either.
-        return result.Status == LeaseStatus.Ok || result.MayFinish;
-    }
-
-    private Extend WithState(Extend extend) =>
-        RunningJob.State?.Next() is var (state, sequence, progressed)
-            ? extend with
-            {
-                ResumeState = state,
-                ResumeSequence = sequence,
-                Progressed = progressed,
-            }
-            : extend;
-
-    private void RecordStateResult(Extend extend, LeaseResult result)
-    {
-        if (extend.ResumeSequence is not { } sequence)
-            return;
         if (result.Status == LeaseStatus.Ok)
-            RunningJob.State!.Confirm(sequence);
-
-        // If the extension also had progress, that may be the cause, and the next extension has none.
-        if (result.Status == LeaseStatus.Invalid && extend.Progress is null)
-            RunningJob.State!.Reject(new RaftQueueException(result.Code ?? "invalid_request", result.Detail ?? ""));
-    }
-
-    private void RejectStateIfCause(Extend extend, RaftQueueException error)
-    {
-        if (extend.ResumeSequence is not null && error is { ShouldSplitIdempotentItems: true, IsAccessDenied: false })
-            RunningJob.State!.Reject(error);
+            state.Confirm(sequence);
+        if (result.Status != LeaseStatus.Invalid)
+            return;
+        state.Reject(new RaftQueueException(result.Code ?? "invalid_request", result.Detail ?? ""));
+        _options.OnError?.Invoke(state.Rejection!);
     }
 }

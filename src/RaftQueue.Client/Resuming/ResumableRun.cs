@@ -74,7 +74,7 @@ internal sealed partial class ResumableRun
         get
         {
             lock (Lock)
-                return ReadableDocument ?? throw RejectFormat();
+                return ReadableDocument ?? throw RejectLostWait();
         }
     }
 
@@ -201,6 +201,6 @@ internal sealed partial class ResumableRun
         }
     }
 
-    private Exception RejectFormat() =>
-        Reject("The job's resume state was not written by steps, cursors or waits. Clear it to run the job from the beginning.");
+    private Exception RejectLostWait() =>
+        Reject("The job no longer has the dependencies of a stored wait. Clear its resume state to run it from the beginning.");
 }

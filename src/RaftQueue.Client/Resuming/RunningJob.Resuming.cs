@@ -40,8 +40,8 @@ public sealed partial class RunningJob
     /// <exception cref="JobInterruptedException">A step has failed and will be retried, or the worker is stopping.</exception>
     /// <exception cref="OperationCanceledException">The lease is lost, or the job was cancelled.</exception>
     /// <exception cref="InvalidOperationException">
-    /// The name was used before in this run, the result cannot be serialized, the job's state would exceed 64 KiB, the stored
-    /// state has another format, or a transaction is open. The job fails permanently, even if the handler catches the exception.
+    /// The name was used before in this run, the result cannot be serialized, the job's state would exceed 1 MiB, the stored
+    /// result has another type, or a transaction is open. The job fails permanently, even if the handler catches the exception.
     /// </exception>
     public Task<T> StepAsync<T>(string name, Func<Task<T>> body)
     {
@@ -107,7 +107,7 @@ public sealed partial class RunningJob
     /// The position if no run has advanced the cursor. Positions are serialized with <see cref="RaftQueueClientOptions.Json"/>.
     /// </param>
     /// <exception cref="InvalidOperationException">
-    /// The name was used before in this run, or the stored state has another format. The job fails permanently.
+    /// The name was used before in this run, or the stored position has another type. The job fails permanently.
     /// </exception>
     public JobCursor<T> Cursor<T>(string name, T initial) => GetOrCreateResumable().Cursor(name, initial, type: null);
 

@@ -7,7 +7,7 @@ namespace RaftQueue.Client;
 /// </summary>
 public class PermanentFailureException(string message, Exception? innerException = null) : Exception(message, innerException)
 {
-    /// <summary>Gets the data for <see cref="StepException.Details"/>. It counts toward the 64 KiB of the job's state.</summary>
+    /// <summary>Gets the data for <see cref="StepException.Details"/>. It counts toward the 1 MiB of the job's state.</summary>
     public JsonText? Details { get; init; }
 
     internal static bool IsPermanent(Exception exception) =>

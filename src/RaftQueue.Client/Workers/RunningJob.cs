@@ -52,10 +52,8 @@ public sealed partial class RunningJob
 
     internal OpenBatches? OpenBatches { get; init; }
 
-    /// <summary>The number of the attempt whose failure makes the job dead, given the progress of this run so far.</summary>
-    internal int AttemptLimit => Job.Attempt - 1 + Job.MaxAttempts - FailuresSinceProgress;
-
-    private int FailuresSinceProgress => State is { HasProgressed: true } ? 0 : Job.Failures;
+    /// <summary>The earlier failures that count toward the limit, given the progress of this run so far.</summary>
+    internal int FailuresSinceProgress => State is { HasProgressed: true } ? 0 : Job.Failures;
 
     internal int FollowUpCount => Volatile.Read(ref _followUps).Count;
 

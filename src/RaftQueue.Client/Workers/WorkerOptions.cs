@@ -67,7 +67,8 @@ public sealed record WorkerOptions
     /// <summary>
     /// Called when a request fails after all retries, when a queue's finished jobs start to wait for a quota, and when a job
     /// enters (<c>handler_stuck</c>) or leaves (<c>handler_ended</c>) <see cref="Worker.StuckJobs"/>. It also reports a step's
-    /// final error (<c>step_failed</c>), and stored steps that a successful run skipped (<c>step_not_replayed</c>). The worker
+    /// final error (<c>step_failed</c>), stored steps that a successful run skipped (<c>step_not_replayed</c>), and the first
+    /// job of a queue that is left for a newer worker because of its resume state (<c>unknown_state</c>). The worker
     /// keeps running. Must not throw, and must not block, because it may run on the thread that extends leases.
     /// </summary>
     public Action<RaftQueueException>? OnError { get; init; }
@@ -91,6 +92,9 @@ public sealed record WorkerOptions
 
     /// <summary>False if no application code runs in this process, so that a job cannot be the cause of a crash.</summary>
     internal bool SeparatesSuspects { get; init; } = true;
+
+    /// <summary>True if the handler defines the format of the resume state, instead of using steps.</summary>
+    internal bool AcceptsAnyState { get; init; }
 
     /// <summary>The host's own token, which a handler may observe instead of the one that it receives.</summary>
     internal CancellationToken HostStopping { get; init; }

@@ -133,7 +133,7 @@ internal sealed class JobExecutor : IDisposable
             reason += $" {problem}";
         }
 
-        TimeSpan delay = QueueWorker.GetReleaseDelay(leased.Job);
+        TimeSpan delay = UnknownJobs.GetReleaseDelay(leased.Job);
         return JobOutcome.ReleaseUnstarted(
             delay < MaxParentCheckInterval ? delay : MaxParentCheckInterval,
             leased.Parameters.AppendTo(reason)
@@ -247,7 +247,7 @@ internal sealed class JobExecutor : IDisposable
 
         string reason = $"The worker cannot load the job, and releases it for other workers: {cause.Message}";
         WarnOnce(job, reason, key: "unloadable");
-        return JobOutcome.ReleaseUnstarted(QueueWorker.GetReleaseDelay(job), parameters.AppendTo(reason));
+        return JobOutcome.ReleaseUnstarted(UnknownJobs.GetReleaseDelay(job), parameters.AppendTo(reason));
     }
 
     private void WarnOnce(QueueJob job, string message, string? key = null)

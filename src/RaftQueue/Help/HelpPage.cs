@@ -20,7 +20,7 @@ internal sealed class HelpPage(HelpAction original) : SynchronousCommandLineActi
 
         Resuming:
           The file named in RAFTQUEUE_STATE holds the job's resume state, and is empty if there is none.
-          To store a new state, write one JSON value of at most 64 KiB to another file and rename it:
+          To store a new state, write one JSON value of at most 1 MiB to another file and rename it:
             echo 500 > "$RAFTQUEUE_STATE.new" && mv "$RAFTQUEUE_STATE.new" "$RAFTQUEUE_STATE"
           Changes are stored about once a second, and when COMMAND fails or is stopped.
 

@@ -14,7 +14,7 @@ internal sealed class ResumeStateFile
     /// <summary>The environment variable that names the file.</summary>
     public const string Variable = "RAFTQUEUE_STATE";
 
-    private const int MaxStateBytes = 65_536;
+    private const int MaxStateBytes = 1 << 20;
 
     /// <summary>Leaves room for the line break that most programs write after a value.</summary>
     private const int MaxFileBytes = MaxStateBytes + 2;
@@ -87,7 +87,7 @@ internal sealed class ResumeStateFile
         if (bytes.Length == 0)
             return _state is not null ? "the file is empty. To start over, write your initial state." : null;
         if (bytes.Length > MaxFileBytes || bytes.AsSpan().TrimEnd("\r\n"u8).Length > MaxStateBytes)
-            return "it exceeds 64 KiB. Store large data elsewhere, and keep only a reference to it.";
+            return "it exceeds 1 MiB. Store large data elsewhere, and keep only a reference to it.";
         if (!Utf8.IsValid(bytes))
             return "it is not valid UTF-8.";
         JsonText state;

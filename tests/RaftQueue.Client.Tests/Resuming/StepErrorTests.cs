@@ -202,7 +202,7 @@ public sealed class StepErrorTests : ResumingFixture
     [Fact]
     public async Task DetailsThatCannotBeStoredAreRejected()
     {
-        await RunAsync(() => Step("a", new CardException { Details = JsonText.From(new string('x', 70_000)) }));
+        await RunAsync(() => Step("a", new CardException { Details = JsonText.From(new string('x', 1 << 20)) }));
         AssertRejected("The error of step \"a\" would increase");
     }
 

@@ -15,12 +15,12 @@ public sealed class StepTests : QueueFixture
         },
         ["cursor name \"a\" is used twice"] = context => Task.FromResult((context.Cursor("a", 0), context.Cursor("a", 0))),
         ["step \"a\" cannot be serialized"] = context => context.StepAsync("a", () => Task.FromResult(typeof(int))),
-        ["state to 65537 bytes"] = context => context.StepAsync("a", () => Task.FromResult(new string('x', 65_519))),
+        ["state to 1048577 bytes"] = context => context.StepAsync("a", () => Task.FromResult(new string('x', 1_048_559))),
         ["cursor \"a\" would increase"] = context =>
         {
             JobCursor<string> cursor = context.Cursor("a", "");
-            cursor.Advance(new string('x', 40_000));
-            cursor.Advance(new string('中', 30_000));
+            cursor.Advance(new string('x', 600_000));
+            cursor.Advance(new string('中', 400_000));
             return Task.CompletedTask;
         },
         ["resume state was rejected"] = context => context.StepAsync("a", () => Task.FromResult(JsonText.Parse("\"\\ud83d\""))),
@@ -83,7 +83,7 @@ public sealed class StepTests : QueueFixture
     [Fact]
     public async Task TheClusterAcceptsTheLargestStateThatTheClientDoes()
     {
-        Handle = (_, context, _) => context.StepAsync("a", () => Task.FromResult(new string('x', 65_518)));
+        Handle = (_, context, _) => context.StepAsync("a", () => Task.FromResult(new string('x', 1_048_558)));
         await EnqueueAndRunAsync();
         Assert.Equal([JobState.Succeeded], States);
     }
@@ -99,14 +99,27 @@ public sealed class StepTests : QueueFixture
     }
 
     [Theory]
-    [InlineData("7", "not written by steps")]
-    [InlineData("""{"offset":{}}""", "not written by steps")]
-    [InlineData("""{"steps":[]}""", "not written by steps")]
-    [InlineData("""{"waits":{"w":{"first":"0","count":1}}}""", "not written by steps")]
-    [InlineData("""{"waits":{"w":{"first":0,"count":1}}}""", "not written by steps")]
-    [InlineData("""{"waits":{"w":{"first":0,"count":0,"failed":{"0":1}}}}""", "not written by steps")]
+    [InlineData("""{"steps":{"a":1},"future":{"a":1}}""")]
+    [InlineData("7")]
+    [InlineData("""{"steps":[]}""")]
+    [InlineData("""{"waits":{"w":{"first":"0","count":1}}}""")]
+    [InlineData("""{"waits":{"w":{"first":0,"count":0,"failed":{"0":1}}}}""")]
+    public async Task AnUnknownStateIsLeftForANewerWorker(string state)
+    {
+        Handle = async (_, context, _) => await context.StepAsync($"{await Run("handler", 1)}", () => Run("a", 1));
+        await Client.EnqueueAsync("work", 1);
+        Job leased = Assert.Single(await Client.LeaseAsync(new LeaseRequest(["work"])));
+        await Client.ReleaseAsync(new Release(leased.Lease!.Token!) { ResumeState = JsonText.Parse(state) });
+        await Queue.RunDueJobsAsync();
+        Job job = Queue.Jobs[0];
+        Assert.Equal((JobState.Scheduled, 0, state), (job.State, job.Attempt, job.ResumeState?.Text));
+        Assert.Empty(_ran);
+    }
+
+    [Theory]
+    [InlineData("""{"waits":{"w":{"first":0,"count":1}}}""", "no longer has the dependencies")]
     [InlineData("""{"steps":{"a":"text"}}""", "cannot be read as System.Int32")]
-    public async Task AStateOfAnotherFormatFailsTheJobUntilItIsCleared(string state, string error)
+    public async Task AStateThatDoesNotMatchFailsTheJobUntilItIsCleared(string state, string error)
     {
         Handle = (_, context, _) => context.StepAsync("a", () => Run("a", 1));
         string id = (await Client.EnqueueAsync("work", 1)).Id;

@@ -129,17 +129,14 @@ public sealed class WaitRuleTests : ResumingFixture
     }
 
     [Fact]
-    public async Task AHandlerWithoutStepsIgnoresAStateOfAnotherFormat()
+    public async Task AHandlerWithoutStepsCannotDiscardWaitsOfAnUnknownFormat()
     {
-        await RunAsync(() =>
-            Task.Run(() =>
-            {
-                if (Runs == 1)
-                    Context.RunningJob.SetResumeState(JsonText.Parse("""{"waits":7}"""));
-                FailFirstRun();
-            })
-        );
-        AssertSucceeded();
+        Handle = (_, _, _) => Task.CompletedTask;
+        await Client.EnqueueAsync("work", 0);
+        Job leased = Assert.Single(await Client.LeaseAsync(new LeaseRequest(["work"])));
+        await Client.ReleaseAsync(new Release(leased.Lease!.Token!) { ResumeState = JsonText.Parse("""{"waits":7}""") });
+        await Queue.RunDueJobsAsync();
+        Assert.Equal((JobState.Scheduled, """{"waits":7}"""), (Parent.State, Parent.ResumeState?.Text));
     }
 
     [Theory]

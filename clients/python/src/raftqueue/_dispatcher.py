@@ -233,6 +233,16 @@ class Dispatcher:
                 )
             self._pull_ahead_from = time.monotonic() + _PULL_AHEAD_PAUSE_SECONDS
             run.release({"reason": f"The worker has no handler for jobs {kind}.", "delayMs": release_delay_ms(job)})
+        elif job._has_unknown_state():
+            if job.queue not in self._state.queues_with_unknown_states:
+                self._state.queues_with_unknown_states.add(job.queue)
+                logger.warning(
+                    "Job %s in queue %s has a resume state of an unknown format. Such jobs are left for a newer worker.",
+                    job.id,
+                    job.queue,
+                )
+            self._pull_ahead_from = time.monotonic() + _PULL_AHEAD_PAUSE_SECONDS
+            run.release({"reason": "The worker cannot read the job's resume state.", "delayMs": release_delay_ms(job)})
         elif not active_jobs.try_add(job, run):
             self._pull_ahead_from = time.monotonic() + _PULL_AHEAD_PAUSE_SECONDS
             run.release({"reason": "An earlier attempt is still running in this process.", "delayMs": _STILL_RUNNING_DELAY_MS})

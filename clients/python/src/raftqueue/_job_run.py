@@ -308,6 +308,8 @@ class JobRun:
 
     def _start_keeper(self) -> None:
         self._keeper = self._invoker.loop.create_task(self._keep_lease())
+        writer = self._invoker.loop.create_task(self._lease.store_cursors())
+        self._keeper.add_done_callback(lambda _: writer.cancel())
 
     async def _keep_lease(self) -> None:
         try:
@@ -404,8 +406,9 @@ class JobRun:
         if job.cancel_requested:
             logger.info("Job %s was cancelled while it was running.", job.id)
         else:
-            message = "Job %s in queue %s %s (attempt %d of %d)."
-            arguments = job.id, job.queue, "is dead" if dead else "failed and will be retried", job.attempt, job._attempt_limit
+            message = "Job %s in queue %s %s (attempt %d, failure %d of %d)."
+            counts = job.attempt, job.max_attempts - (job._attempt_limit - job.attempt), job.max_attempts
+            arguments = job.id, job.queue, "is dead" if dead else "failed and will be retried", *counts
             log_error(logging.ERROR if dead else logging.WARNING, error, message, *arguments)
         # Only the cluster knows whether progress has reset the failures, so it decides whether the jobs are enqueued.
         may_die = not job.cancel_requested and ("dead" in fields or job.failures + 1 >= job.max_attempts)

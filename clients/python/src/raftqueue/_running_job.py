@@ -188,12 +188,16 @@ class RunningJob(Job, StepMethods):
     async def wait_for_jobs_async(
         self,
         name: str,
-        jobs: Callable[[], Awaitable[Iterable[NewJob]]],
+        jobs: Iterable[NewJob] | Callable[[], Awaitable[Iterable[NewJob]]],
         *,
         queue: str | None = None,
         on_failure: Literal["die", "run"] = "die",
     ) -> list[Dependency]:
-        """Like `wait_for_jobs`, with an `async def` function that returns the jobs."""
+        """Like `wait_for_jobs`, with the jobs or an `async def` function that returns them."""
+        if not callable(jobs):
+            finished = self.wait_for_jobs(name, jobs, queue=queue, on_failure=on_failure)
+            await self._resume().steps.after_replays()
+            return finished
         waits = self._waits()
         if (outcomes := waits.resume(name)) is not None:
             await self._resume().steps.after_replays()
@@ -265,10 +269,15 @@ class RunningJob(Job, StepMethods):
             return self._resumable.error
         if (stored := self.raw.get("resumeState")) is None:
             return None
+        return return_error(parse_state(stored), set(), value)
+
+    def _has_unknown_state(self) -> bool:
         try:
-            return return_error(parse_state(stored), set(), value)
-        except StateError:  # The state has the handler's own format.
-            return None
+            if self.resume_state is not None:
+                parse_state(self.resume_state)
+        except StateError:
+            return True
+        return False
 
     def _children(self, jobs: Iterable[NewJob], queue: str | None) -> list[Json]:
         targets = ((job, (job._queue or self.queue) if queue is None else queue) for job in jobs)

@@ -13,6 +13,7 @@ class WorkerState:
     def __init__(self) -> None:
         self.stopping = False
         self.unhandled_types: set[tuple[str, str | None]] = set()  # Each is paired with its queue.
+        self.queues_with_unknown_states: set[str] = set()
         self.grace_is_over = False
         self.error: BaseException | None = None
         self.stuck_jobs: tuple[RunningJob, ...] = ()

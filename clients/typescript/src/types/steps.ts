@@ -3,10 +3,10 @@ import type { AnyJobs, JobOptions, NewJob } from "./jobs.js";
 
 /**
  * The functions with which a handler resumes where an earlier run of its job stopped. The handler always starts from the top, and
- * these functions skip what is done. They share the job's `resumeState`, which holds up to 64 KiB of JSON.
+ * these functions skip what is done. They share the job's `resumeState`, which holds up to 1 MiB of JSON.
  *
  * Steps, cursors, waits and sleeps each have their own names. The job fails permanently if a name is used twice, a value
- * cannot be stored as JSON, the state outgrows its limit, or the job has a `resumeState` that these functions did not write.
+ * cannot be stored as JSON, or the state outgrows its limit.
  */
 export interface Steps<Jobs = AnyJobs> {
   /**

@@ -54,13 +54,13 @@ export class HandlerCall {
     if (this.nextRun && !this.#startsOver) this.#steps.requireNoStoredSteps();
   }
 
-  /** Records that the attempt fails. Returns the number of the job's last attempt, and whether the job dies. */
-  recordFailure(isPermanent: boolean): { limit: number; isLast: boolean } {
-    const { attempt, maxAttempts, failures } = this.#inputs.job;
-    const limit = attempt - 1 + maxAttempts - (this.resumable?.hasProgressed ? 0 : failures);
-    const isLast = isPermanent || attempt >= limit;
+  /** Records that the attempt fails. Returns the failures since the job's last progress, and whether the job dies. */
+  recordFailure(isPermanent: boolean): { failures: number; isLast: boolean } {
+    const { job } = this.#inputs;
+    const failures = 1 + (this.resumable?.hasProgressed ? 0 : job.failures);
+    const isLast = isPermanent || failures >= job.maxAttempts;
     if (isLast && this.#mayHaveState) this.#steps.resetForRetry();
-    return { limit, isLast };
+    return { failures, isLast };
   }
 
   /** Returns the error that decides the outcome of a handler that threw `error`. */

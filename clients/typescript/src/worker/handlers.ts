@@ -4,6 +4,7 @@ import type { Handler, Logger } from "../types/worker.js";
 import { BatchHandler, OpenBatch } from "./batch.js";
 import type { LeasedJob } from "./leases.js";
 import { about } from "./logging.js";
+import { isState } from "./resume/state.js";
 
 /** The handlers of one worker. */
 export class HandlerTable {
@@ -13,6 +14,7 @@ export class HandlerTable {
   /** A map has no inherited entries, so a job of type `constructor` finds no handler in it. */
   readonly #byType = new Map<string, Handler>();
   readonly #unknownTypes = new Set<string | undefined>();
+  readonly #queuesWithUnknownStates = new Set<string>();
   readonly #logger: Logger;
 
   constructor({ handlers, concurrency }: Pick<WorkerOptions, "handlers" | "concurrency">, logger: Logger, stopping: AbortSignal) {
@@ -34,13 +36,16 @@ export class HandlerTable {
     this.#logger = logger;
   }
 
-  find({ type }: LeasedJob): Handler | undefined {
+  /** Returns nothing if the job's type or the format of its state is unknown. */
+  find({ type, resumeState }: LeasedJob): Handler | undefined {
+    if (isUnknownState(resumeState)) return undefined;
     if (type !== undefined) return this.#byType.get(type) ?? this.#byType.get("*");
     return this.#byType.size === 1 ? this.#byType.values().next().value : this.#byType.get("*");
   }
 
   /** Returns the fields of the release of a job that has no handler, and warns once per type. */
   decline(job: LeasedJob): { reason: string; delayMs: number } {
+    if (isUnknownState(job.resumeState)) return this.#declineState(job);
     const kind = job.type === undefined ? "without a type" : `of type ${job.type}`;
     if (!this.#unknownTypes.has(job.type)) {
       this.#unknownTypes.add(job.type);
@@ -53,11 +58,26 @@ export class HandlerTable {
     return { reason: `The worker has no handler for jobs ${kind}.`, delayMs: releaseDelayMs(job) };
   }
 
+  #declineState(job: LeasedJob): { reason: string; delayMs: number } {
+    if (!this.#queuesWithUnknownStates.has(job.queue)) {
+      this.#queuesWithUnknownStates.add(job.queue);
+      this.#logger.warn(
+        `Job ${job.id} in queue ${job.queue} has a resume state of an unknown format. Such jobs are left for a newer worker.`,
+        about(job),
+      );
+    }
+    return { reason: "The worker cannot read the job's resume state.", delayMs: releaseDelayMs(job) };
+  }
+
   /** No batch can grow while every slot is held by a waiting job. */
   #callIfAllSlotsWait(batches: OpenBatch[]): void {
     if (batches.reduce((sum, { size }) => sum + size, 0) < this.concurrency) return;
     void batches.reduce((fullest, batch) => (batch.size > fullest.size ? batch : fullest)).call();
   }
+}
+
+function isUnknownState(state: unknown): boolean {
+  return state !== undefined && !isState(state);
 }
 
 /** Each job of a batch occupies a slot, so a batch could never fill with fewer slots than its size. */

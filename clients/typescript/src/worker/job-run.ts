@@ -235,10 +235,11 @@ export class JobRun {
   }
 
   #failure(error: unknown, text: string, fields: { delayMs?: number; dead?: boolean } = {}): Outcome {
-    const { attempt } = this.#job;
-    const { limit, isLast } = this.#call.recordFailure(fields.dead === true);
+    const { attempt, maxAttempts } = this.#job;
+    const { failures, isLast } = this.#call.recordFailure(fields.dead === true);
     if (!this.#keeper.isLost) {
-      const message = `${this.#name} failed ${isLast ? "permanently " : ""}in attempt ${attempt} of ${limit}: ${text}`;
+      const counts = `attempt ${attempt} (failure ${failures} of ${maxAttempts})`;
+      const message = `${this.#name} failed ${isLast ? "permanently " : ""}in ${counts}: ${text}`;
       this.#worker.logger[isLast ? "error" : "warn"](message, { ...about(this.#job), error });
     }
     return { verb: "nack", fields: { error: truncate(text, MAX_ERROR_BYTES), ...fields } };

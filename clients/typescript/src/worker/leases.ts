@@ -13,6 +13,9 @@ type Item = Record<string, unknown>;
 
 export type Verb = "ack" | "nack" | "reschedule" | "release" | "extend";
 
+/** State writes can be large and slow, so plain extensions must not share their requests. */
+type Lane = Verb | "state";
+
 export interface LeasedJob extends Job {
   lease: { token: string; fence: number; expiresAt: string; remainingMs: number };
 }
@@ -63,7 +66,7 @@ function reduce(item: Item): Item | undefined {
 /** Sends the operations on leases in batches. All of them are idempotent, so they need no idempotency keys. */
 export class LeaseOperations {
   readonly #transport: Transport;
-  readonly #batchers: Partial<Record<Verb, Batcher<LeaseResult>>> = {};
+  readonly #batchers: Partial<Record<Lane, Batcher<LeaseResult>>> = {};
 
   constructor(transport: Transport) {
     this.#transport = transport;
@@ -73,23 +76,25 @@ export class LeaseOperations {
   async send(verb: Verb, item: Item, signal: AbortSignal): Promise<LeaseResult> {
     const json = encodeItem(item);
     if (typeof json !== "string") return json;
+    const lane = verb === "extend" && item.resumeState ? "state" : verb;
     try {
-      return await (this.#batchers[verb] ??= this.#createBatcher(verb)).add(json, signal);
+      return await (this.#batchers[lane] ??= this.#createBatcher(lane)).add(json, signal);
     } catch (error) {
       const plain = isUndeliverable(error) && reduce(item);
       if (plain) return this.send(verb, plain, signal);
       const result = resultOfError(error);
       // Nothing can replace a plain extension, so it is repeated.
-      return result.code === UNDELIVERABLE && verb === "extend" && !item.resumeState ? { ...result, status: "unknown" } : result;
+      return result.code === UNDELIVERABLE && lane === "extend" ? { ...result, status: "unknown" } : result;
     }
   }
 
-  #createBatcher(verb: Verb): Batcher<LeaseResult> {
+  #createBatcher(lane: Lane): Batcher<LeaseResult> {
+    const verb = lane === "state" ? "extend" : lane;
     const isUrgent = verb === "extend" || verb === "release";
     return new Batcher({
       send: async (items, signal) => {
         const request = { method: "POST", path: `v1/leases/${verb}`, body: `{"${verb}s":[${items.join(",")}]}` } as const;
-        const isCostly = items.length === 1 && (verb !== "extend" || items[0]!.includes('"resumeState":'));
+        const isCostly = items.length === 1 && lane !== "extend";
         const probe = { body: `{"${verb}s":[{"token":"probe"}]}`, isCostly };
         return (await this.#transport.send<{ results: LeaseResult[] }>({ ...request, isUrgent, signal, probe })).results;
       },

@@ -2,8 +2,8 @@ namespace RaftQueue.Client;
 
 /// <summary>The worker's state for a job, from the lease response until the job's outcome has been reported.</summary>
 /// <remarks>
-/// The lease is extended for that whole time, at intervals of a third of its duration, and sooner to report progress, log lines
-/// or a cursor. Extensions continue after the lease expires, because a late one succeeds unless the job has been leased again.
+/// The lease is extended for that whole time, at intervals of a third of its duration, and sooner to report progress or log
+/// lines. Extensions continue after the lease expires, because a late one succeeds unless the job has been leased again.
 /// The handler is cancelled if a node reports the lease as lost, if no node has responded for a full lease duration after the
 /// expiry, if the lease expires while the client's token is rejected, or if cancellation of the job is requested.
 /// </remarks>
@@ -46,6 +46,7 @@ internal sealed partial class JobRun : IDisposable
     {
         (RunningJob, _client, _options, _keeper) = (running, client, options, keeper);
         _cancelHandler = CancellationTokenSource.CreateLinkedTokenSource(abortToken);
+        HandlerToken = _cancelHandler.Token;
         _duration = options.Lease ?? running.Job.Lease!.Remaining ?? DefaultDuration;
         _expiresAt = BlockingCalls.DeadlineAfter(running.Job.Lease!.Remaining ?? _duration);
         running.Owner = this;
@@ -57,7 +58,7 @@ internal sealed partial class JobRun : IDisposable
 
     public RaftQueueClient Client => _client;
 
-    public CancellationToken HandlerToken => _cancelHandler.Token;
+    public CancellationToken HandlerToken { get; }
 
     /// <summary>The outcome to report, or null until the handler has finished.</summary>
     public JobOutcome? Outcome { get; set; }
@@ -117,16 +118,11 @@ internal sealed partial class JobRun : IDisposable
     {
         if (now < _checkFrom)
             return false;
+        if (!_isHandled && RunningJob.State?.IsPending == true && _storingCursors?.IsCompleted != false)
+            _storingCursors = Task.Run(StoreCursorsAsync);
         if (CheckAt >= _extendAt || now >= _extendAt)
             return true;
-        if (
-            !_isHandled
-            && (
-                RunningJob.Progress != _reportedProgress
-                || RunningJob.Logs?.HasUnconfirmed == true
-                || RunningJob.State?.IsPending == true
-            )
-        )
+        if (!_isHandled && (RunningJob.Progress != _reportedProgress || RunningJob.Logs?.HasUnconfirmed == true))
             return true;
         ScheduleCheck(now);
         return false;
@@ -146,7 +142,7 @@ internal sealed partial class JobRun : IDisposable
             _extending = extending;
             _reportedProgress = RunningJob.Progress; // If the call fails, the progress is sent with the next extension.
             IReadOnlyList<NewLogLine>? logs = _isStepSendingLogs ? null : RunningJob.Logs?.NextBatch();
-            return WithState(new Extend(RunningJob.Token, _duration, _reportedProgress) { Logs = logs });
+            return new Extend(RunningJob.Token, _duration, _reportedProgress) { Logs = logs };
         }
     }
 
@@ -155,7 +151,6 @@ internal sealed partial class JobRun : IDisposable
         if (result.Status == LeaseStatus.Ok)
             Volatile.Write(ref _expiresAt, sentAt + (long)(result.Remaining ?? _duration).TotalMilliseconds);
         ReportIfInvalid(result);
-        RecordStateResult(extend, result);
         lock (_lock)
         {
             ConfirmLogs(extend, result);
@@ -172,11 +167,9 @@ internal sealed partial class JobRun : IDisposable
     {
         if (error is not null)
         {
-            // Progress that a node rejects must not cost the lease or the resume state.
+            // Progress that a node rejects must not cost the lease.
             if (extend.Progress is not null && error is { MayDependOnContent: true, IsAccessDenied: false })
                 RunningJob.Progress = null;
-            else
-                RejectStateIfCause(extend, error);
             _options.OnError?.Invoke(error);
         }
 

@@ -32,6 +32,7 @@ internal sealed partial class JobRunner(
 
     private readonly Dictionary<string, LeaseKeeper> _keepers = new(StringComparer.Ordinal);
     private readonly OpenBatches _openBatches = new(options.Concurrency);
+    private readonly UnknownJobs _unknownJobs = new(options);
 
     private ExceptionDispatchInfo? _failure;
     private long _pullAheadFrom;
@@ -165,6 +166,10 @@ internal sealed partial class JobRunner(
         if (ended.IsCancellationRequested || running.IsLeaseLost)
         {
             outcome = JobOutcome.ReleaseUnstarted();
+        }
+        else if (_unknownJobs.ReleaseIfUnreadable(running.Job) is { } release)
+        {
+            outcome = release;
         }
         else if (ActiveHandlers.TryAdd(client, running.Job))
         {

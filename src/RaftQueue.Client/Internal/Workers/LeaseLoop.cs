@@ -192,6 +192,7 @@ internal sealed partial class LeaseLoop(
         int maxJobs = (int)Math.Min(Math.Min(step.FreeSlots, _remaining), MaxJobsPerRequest);
         int prefetch = Environment.TickCount64 < _prefetchFrom ? 0 : Math.Min(step.Prefetch, MaxJobsPerRequest - maxJobs);
         IEnumerable<object> items = step.Outcomes.Take(MaxJobsPerRequest).Select(outcome => outcome.Item);
+        items = items.Take(client.CountThatFit(items));
         TimeSpan wait = step.Queues.Count < options.Queues.Count && _wait > MaxPartialWait ? MaxPartialWait : _wait;
         return new LeaseRequest(step.Queues)
         {

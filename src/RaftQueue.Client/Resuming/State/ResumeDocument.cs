@@ -12,7 +12,7 @@ namespace RaftQueue.Client;
 /// </summary>
 internal sealed record ResumeDocument
 {
-    public const int MaxBytes = 64 * 1024;
+    public const int MaxBytes = 1 << 20;
 
     private const int MaxMessageLength = 500;
 
@@ -48,8 +48,12 @@ internal sealed record ResumeDocument
 
     public bool HasStepOutcomes => !Steps.Entries.IsEmpty || !Failures.Entries.IsEmpty;
 
-    /// <summary>Returns the document of a leased job, or null if its state has another format.</summary>
-    public static ResumeDocument? Of(Job job)
+    /// <summary>Returns the document of a leased job, or null if it is unreadable or the job lacks a wait's jobs.</summary>
+    public static ResumeDocument? Of(Job job) =>
+        Parse(job) is { } document && document.Waits.Entries.TrueForAll(wait => wait.Value.IsWithin(job)) ? document : null;
+
+    /// <summary>Returns null if the job's state has an unknown format.</summary>
+    public static ResumeDocument? Parse(Job job)
     {
         if (job.ResumeState is not { IsNull: false } stored)
             return new ResumeDocument();
@@ -60,7 +64,7 @@ internal sealed record ResumeDocument
                 return null;
             ResumeDocument document = json.RootElement.EnumerateObject().Aggregate(new ResumeDocument(), WithSection);
             bool isValid =
-                document.Waits.Entries.TrueForAll(wait => wait.Value.IsValidFor(job))
+                document.Waits.Entries.TrueForAll(wait => wait.Value.IsValid())
                 && document.Holds.Entries.TrueForAll(hold => hold.Value is [>= 0, >= 0])
                 && document.Contains.Entries.TrueForAll(outer => outer.Value.All(key => key is not null));
             return isValid ? document : null;

@@ -18,11 +18,9 @@ internal sealed record StoredWait(
     bool? Logged = null
 )
 {
-    public bool IsValidFor(Job job) =>
-        First >= 0
-        && Count >= 0
-        && (long)First + Count <= job.Dependencies.Count
-        && Failed?.Values.All(state => state is "dead" or "cancelled") != false;
+    public bool IsValid() => First >= 0 && Count >= 0 && Failed?.Values.All(state => state is "dead" or "cancelled") != false;
+
+    public bool IsWithin(Job job) => (long)First + Count <= job.Dependencies.Count;
 
     /// <summary>Returns this wait with the failures among its jobs, or null if none of them is new.</summary>
     public StoredWait? WithNewFailures(JobDependency[] jobs, bool isEvent)

@@ -19,20 +19,12 @@ internal sealed class UnsentState
     /// <summary>Whether the newest state contains work that the state in the lease did not.</summary>
     public bool HasProgressed => _hasProgressed && _rejection is null;
 
-    public bool IsPending
-    {
-        get
-        {
-            lock (_lock)
-                return _sequence > _confirmed && _rejection is null;
-        }
-    }
+    public long Sequence => Volatile.Read(ref _sequence);
 
-    public bool IsConfirmed(long sequence)
-    {
-        lock (_lock)
-            return _confirmed >= sequence;
-    }
+    /// <summary>Takes no lock, because the keeper must not wait while a large state is serialized.</summary>
+    public bool IsPending => !IsConfirmed(Sequence) && _rejection is null;
+
+    public bool IsConfirmed(long sequence) => Volatile.Read(ref _confirmed) >= sequence;
 
     /// <summary>Records a change. The state is serialized only when it is sent, which is less often than it may change.</summary>
     /// <returns>The sequence number of the change.</returns>
@@ -59,7 +51,7 @@ internal sealed class UnsentState
             _confirmed = Math.Max(_confirmed, sequence);
     }
 
-    /// <summary>Keeps the first reason. A step and the keeper may both have sent the state.</summary>
+    /// <summary>Keeps the first reason. A write and the outcome may both have sent the state.</summary>
     public void Reject(RaftQueueException reason)
     {
         string message = $"The job's resume state was rejected: {reason.Message}";

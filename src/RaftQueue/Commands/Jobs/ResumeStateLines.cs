@@ -7,9 +7,12 @@ namespace RaftQueue.Commands;
 /// <summary>Describes a job's resume state for <c>raftqueue job</c>.</summary>
 internal static class ResumeStateLines
 {
+    private const int MaxEntries = 20;
+    private const int MaxValueLength = 200;
+
     /// <summary>
     /// Returns one line for each step, cursor, sleep, wait and failure if the state has the shape that the client libraries
-    /// write, and otherwise one line with its JSON.
+    /// write, and otherwise one line with its JSON. Long sections and values are abbreviated.
     /// </summary>
     public static IReadOnlyList<(string Name, string? Value)> Of(JsonText? state)
     {
@@ -22,8 +25,8 @@ internal static class ResumeStateLines
             [
                 .. from member in document.RootElement.EnumerateObject()
                 where member.Name is not ("contains" or "order" or "holds" or "after")
-                from entry in member.Value.EnumerateObject()
-                select Line(member.Name, entry),
+                from line in LinesOf(member)
+                select line,
             ];
             return lines.Length > 0 ? lines : Raw(json);
         }
@@ -36,14 +39,25 @@ internal static class ResumeStateLines
         }
     }
 
-    private static (string Name, string? Value)[] Raw(JsonText state) => [("resume", state.Text)];
+    private static (string Name, string? Value)[] Raw(JsonText state) => [("resume", Abbreviate(state.Text))];
+
+    private static (string Name, string? Value)[] LinesOf(JsonProperty section)
+    {
+        (string Name, string? Value)[] lines = [.. section.Value.EnumerateObject().Select(entry => Line(section.Name, entry))];
+        return lines.Length <= MaxEntries
+            ? lines
+            : [(section.Name, $"{lines.Length - MaxEntries} more (--json shows all)"), .. lines[^MaxEntries..]];
+    }
+
+    private static string Abbreviate(string json) =>
+        json.Length <= MaxValueLength ? json : $"{ResumeDocument.Truncate(json, MaxValueLength)}… (--json shows all)";
 
     private static (string Name, string? Value) Line(string kind, JsonProperty entry) =>
         kind switch
         {
             "steps" when entry.Value.ValueKind == JsonValueKind.Null => ("step", entry.Name),
-            "steps" => ("step", $"{entry.Name} = {entry.Value.GetRawText()}"),
-            "cursors" => ("cursor", $"{entry.Name} = {entry.Value.GetRawText()}"),
+            "steps" => ("step", $"{entry.Name} = {Abbreviate(entry.Value.GetRawText())}"),
+            "cursors" => ("cursor", $"{entry.Name} = {Abbreviate(entry.Value.GetRawText())}"),
             "waits" => ("wait", $"{entry.Name}, for {Words.Count(entry.Value.GetProperty("count").GetInt64(), "job")}"),
             "sleeps" => (
                 "sleep",

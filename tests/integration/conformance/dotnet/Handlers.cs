@@ -17,6 +17,8 @@ internal sealed record Script(
     string? Outcome = null,
     long DelayMs = 0,
     int SleepMs = 0,
+    int Steps = 0,
+    int StepBytes = 0,
     int? ResultBytes = null,
     int? ThenBytes = null
 );
@@ -76,6 +78,8 @@ internal abstract class ScriptHandler(string name, ILogger logger) : IJobHandler
             context.Progress = JsonText.From(progress);
         if (job.Log is not null)
             log(job.Log);
+        for (int i = 0; i < job.Steps; i++)
+            await context.StepAsync($"step-{i}", () => Task.FromResult(new string('x', job.StepBytes)));
         if (job.Starve)
             Starve(job.Gate!, context.Job.Id);
         try

@@ -24,6 +24,7 @@ from failover_scenario import LeaderKiller, leader_killed
 from processes import kill_all
 from programs import examples, from_step
 from programs.comparison import generated_programs, mistakes_lose_no_work
+from state_scenarios import large_states, step_cost
 from trial import Trial
 from waiting import Failure
 
@@ -65,6 +66,7 @@ def parse_arguments():
     parser.add_argument("--port", type=int, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--language", action="append", choices=list(commands(Path())))
     scenarios = [*SCENARIOS, *timing_scenarios.SCENARIOS, mistakes_lose_no_work, generated_programs, leader_killed]
+    scenarios += [large_states, step_cost]
     parser.add_argument("--scenario", action="append", choices=[scenario.__name__ for scenario in scenarios])
     parser.add_argument("--programs", type=int, default=10, help="the number of generated programs")
     parser.add_argument("--seed", type=int, default=1, help="the seed of the first generated program")
@@ -98,6 +100,7 @@ def run_all(arguments):
 
     run_concurrently(SCENARIOS, CONCURRENT_TRIALS)
     run_concurrently(timing_scenarios.SCENARIOS, 1)
+    run_concurrently([large_states, step_cost] if arguments.scenario else [large_states], 1)
     run_concurrently([mistakes_lose_no_work], len(languages))
     run_concurrently([generated_programs], 2, range(arguments.seed, arguments.seed + arguments.programs))
     run_concurrently([leader_killed], len(languages), LeaderKiller(cluster, len(languages)))

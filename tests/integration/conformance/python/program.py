@@ -114,6 +114,8 @@ def finish(job):
 
 async def handle_with_asyncio(handler, job):
     with running(handler, job):
+        for index in range(job.payload.get("steps", 0)):
+            await job.step_async(f"step-{index}", asyncio.sleep, 0, "x" * job.payload["stepBytes"])
         if "sleepMs" in job.payload:
             await asyncio.sleep(job.payload["sleepMs"] / 1000)
         if job.payload.get("starve"):
@@ -125,6 +127,8 @@ async def handle_with_asyncio(handler, job):
 
 def handle_with_threads(handler, job):
     with running(handler, job):
+        for index in range(job.payload.get("steps", 0)):
+            job.step(f"step-{index}", lambda: "x" * job.payload["stepBytes"])
         wake_at = time.monotonic() + job.payload.get("sleepMs", 0) / 1000
         while (remaining := wake_at - time.monotonic()) > 0:
             time.sleep(min(remaining, 0.05))

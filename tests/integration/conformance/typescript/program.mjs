@@ -38,6 +38,7 @@ async function handle(handler, job) {
   emit("started", { id, handler, fence, at: Date.now() });
   if (payload.progress) job.setProgress(payload.progress);
   if (payload.log) job.log(payload.log);
+  for (let i = 0; i < (payload.steps ?? 0); i++) await job.step(`step-${i}`, () => "x".repeat(payload.stepBytes));
   let freeThreads;
   try {
     if (payload.sleepMs) await sleep(payload.sleepMs, undefined, { signal: job.signal });

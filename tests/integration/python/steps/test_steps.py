@@ -132,8 +132,8 @@ class StepTests(Case):
             "wait name 'a' is used twice": lambda job: [job.wait_for_jobs("a", []) for _ in range(2)],
             "must be a string": lambda job: job.step(1, int),
             "step 'a' is not valid JSON": lambda job: job.step("a", object),
-            "With the step 'a'": lambda job: job.step("a", lambda: "é" * 32768),
-            "With the cursor 'a'": lambda job: [cursor := job.cursor("a", 0), cursor.advance(""), cursor.advance("x" * 65536)],
+            "With the step 'a'": lambda job: job.step("a", lambda: "é" * 2**19),
+            "With the cursor 'a'": lambda job: [cursor := job.cursor("a", 0), cursor.advance(""), cursor.advance("x" * 2**20)],
             "Call job.then after the step": lambda job: job.step("a", job.then, job.queue),
             "The resume state was rejected": lambda job: job.step("a", nested, 300),
         }
@@ -160,17 +160,6 @@ class StepTests(Case):
         self.run_worker(worker)
         self.assertIn("would block", (await self.death(await self.enqueue(type="blocking"))).error)
         self.assertIn("batch handler", (await self.death(await self.enqueue(type="batch", max_attempts=1))).error)
-
-    async def test_a_state_of_another_shape_is_kept_until_it_is_cleared(self):
-        job_id, foreign = await self.enqueue(), {"offset": 7}
-        [job] = api("POST", "leases", {"queues": [self.queue]})["jobs"]
-        api("POST", "leases/release", {"releases": [{"token": job["lease"]["token"], "resumeState": foreign}]})
-        self.start(lambda job: job.step("a", int))
-        dead = await self.death(job_id)
-        self.assertEqual((foreign, True), (dead.resume_state, "Clear it" in dead.error))
-        self.assertIsNone((await self.client.clear_resume_state(job_id)).resume_state)
-        api("POST", f"jobs/{job_id}/retry")
-        self.assertEqual(0, await self.result(job_id))
 
 
 class ShutdownTests(Case):

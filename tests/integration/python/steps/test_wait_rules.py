@@ -99,6 +99,16 @@ class WaitRuleTests(Case):
         job_id = await self.begin(handle, lambda job: unsent.remove(job.payload) or job.payload)
         self.assertEqual(list(range(5)), await self.result(job_id))
 
+    async def test_the_asynchronous_wait_takes_a_list_and_compares_it(self):
+        async def handle(job):
+            return [child.result for child in await job.wait_for_jobs_async("all", children(1, rows.pop(0)))]
+
+        rows = [2, 2, 2, 3]
+        job_id = await self.begin(handle)
+        job = await self.job_where(job_id, lambda job: "error" in job or "result" in job)
+        self.assertEqual([1, 2], job.get("result"), job)
+        self.assertIn("'all'", (await self.death(await self.begin(handle))).error)
+
     async def test_waits_that_cannot_resume_are_rejected(self):
         def too_many_in_total(job):
             job.dependencies = [raftqueue.Dependency("id", "succeeded", None, False)] * 10_000

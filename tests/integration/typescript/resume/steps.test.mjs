@@ -96,7 +96,7 @@ describe("a step", { concurrency: true }, () => {
   });
 
   test("can fill the state to its last byte", async (t) => {
-    const room = 65_536 - Buffer.byteLength(JSON.stringify({ steps: { é: 1, big: "" }, cursors: { c: "ü" } }));
+    const room = 2 ** 20 - Buffer.byteLength(JSON.stringify({ steps: { é: 1, big: "" }, cursors: { c: "ü" } }));
     const fill = (bytes) => async (job) => {
       const cursor = job.cursor("c", "");
       await cursor.advance("a longer value");
@@ -105,7 +105,7 @@ describe("a step", { concurrency: true }, () => {
       return (await job.step("big", () => "x".repeat(bytes))).length;
     };
     assert.equal(await (await runJob(t, fill(room))).result(), room);
-    await assert.rejects((await runJob(t, fill(room + 1))).result(), /step "big", .* 65537 bytes/);
+    await assert.rejects((await runJob(t, fill(room + 1))).result(), /step "big", .* 1048577 bytes/);
   });
 
   for (const [what, misuse, message] of [
@@ -119,7 +119,7 @@ describe("a step", { concurrency: true }, () => {
       ({ step }) => step("a", () => JSON.parse("[".repeat(200) + "]".repeat(200))),
       /rejected the job's resume state/,
     ],
-    ["a cursor is too large", (job) => job.cursor("c", "").advance("x".repeat(65_536)), /cursor "c", .* the limit/],
+    ["a cursor is too large", (job) => job.cursor("c", "").advance("x".repeat(2 ** 20)), /cursor "c", .* the limit/],
     [
       "it adds a follow-up",
       (job) => job.step("a", () => client.getJob(job.id).then(() => job.followUp("q", {}))),
@@ -132,23 +132,6 @@ describe("a step", { concurrency: true }, () => {
       await assert.rejects(result(), ({ job }) => (assert.match(job.error, message), job.attempt === 1));
     });
   }
-
-  test("leaves a state of another shape alone until it is cleared", async (t) => {
-    for (const resumeState of [
-      7,
-      { offset: 7 },
-      { steps: [] },
-      { waits: { a: { first: 0 } } },
-      { waits: { a: { first: 0, count: 0, failed: { 0: 1 } } } },
-    ]) {
-      const { id, result } = await runJob(t, ({ step }) => step("a", () => "ran"), { resumeState });
-      await assert.rejects(result(), /Clear it/);
-      assert.deepEqual(await stateOf(id), resumeState);
-      assert.equal((await client.clearResumeState(id)).resumeState, undefined);
-      await api("POST", `jobs/${id}/retry`, {});
-      assert.equal(await result(), "ran");
-    }
-  });
 
   test("fails the attempt with the reason if the rejection is not about the content", async (t) => {
     const proxy = await startProxy(t, (request) => (hasState(request) ? problem(409, "wrong_state") : undefined));

@@ -13,6 +13,7 @@ from .._transport import Transport
 from .pending_outcomes import PendingOutcomes
 
 _WARNING_INTERVAL_SECONDS = 30.0
+_STATE_LANE = "state"  # State writes can be large and slow, so plain extensions must not share their requests.
 
 # Extensions and releases are small and urgent, so they leave a frozen node sooner than other requests. The timeout is still
 # long enough for the response of a node that has no leader, which shows that the node is alive.
@@ -60,9 +61,10 @@ class LeaseApi:
         """Sends an ack, nack, reschedule, release or extend, and returns its result. Repeating any of them is safe."""
         if not isinstance(encoded := encode_item(item), bytes):
             return encoded
-        result = await self._batcher.submit(verb, encoded)
+        lane = _STATE_LANE if verb == "extend" and "resumeState" in item else verb
+        result = await self._batcher.submit(lane, encoded)
         if result.get("code") == "forbidden":  # The cause may be another item of the batch.
-            [result] = await self._send_batch(verb, [encoded], 0)
+            [result] = await self._send_batch(lane, [encoded], 0)
         return result
 
     async def carry(self, verb: str, item: Json) -> Json | None:
@@ -76,9 +78,10 @@ class LeaseApi:
             self._warned_at = time.monotonic()
             logger.warning("A request failed and will be retried: %s", str(error) or "No node responded in time.")
 
-    async def _send_batch(self, verb: str, items: list[bytes], elapsed_seconds: float) -> list[Json]:
+    async def _send_batch(self, lane: str, items: list[bytes], elapsed_seconds: float) -> list[Json]:
+        verb = "extend" if lane == _STATE_LANE else lane
         timeout = self.urgent_timeout if verb in ("extend", "release") else None
-        is_costly = len(items) == 1 and (verb != "extend" or b'"resumeState":' in items[0])
+        is_costly = len(items) == 1 and lane != "extend"
         diagnosis = Diagnosis(encode_list(verb + "s", [b'{"token":"probe"}']), is_costly=is_costly)
         reply = await self.transport.request(
             "POST", f"/v1/leases/{verb}", encode_list(verb + "s", items), timeout=timeout, diagnosis=diagnosis

@@ -4,6 +4,7 @@ import asyncio
 import math
 import time
 from datetime import datetime
+from functools import cached_property
 
 from .._diagnosis import is_undeliverable
 from .._errors import OutcomeUnknownError, RaftQueueError, is_rejection
@@ -65,6 +66,11 @@ class LeaseKeeper:
         with resumable.lock:  # A handler's thread may be in the middle of a change.
             return resumable.state.fields if resumable.state.sequence > self._stored_sequence else {}
 
+    @cached_property
+    def _writing(self) -> asyncio.Lock:
+        """Allows one state write at a time, so that concurrent steps share the next one."""
+        return asyncio.Lock()
+
     @property
     def _is_abandoned(self) -> bool:
         """Whether the lease has expired and no node has responded for a further lease duration."""
@@ -82,7 +88,7 @@ class LeaseKeeper:
 
     async def maintain(self) -> bool:
         """Extends the lease if that is due or there is something to report. Returns False if the lease is lost."""
-        if time.monotonic() < self._extend_at and not (self.has_unsent_progress or self._job._logs or self.unsent_state):
+        if time.monotonic() < self._extend_at and not (self.has_unsent_progress or self._job._logs):
             return True
         held = await self.extend()
         self._schedule_extension(time.monotonic())
@@ -99,13 +105,21 @@ class LeaseKeeper:
     async def store_state(self) -> bool:
         """Returns when the cluster has stored or rejected the current resume state, or False if the lease is lost."""
         sequence, failures = self.unsent_state.get("resumeSequence", 0), 0
-        while self._stored_sequence < sequence and not self._is_state_rejected:
-            if failures:
-                await asyncio.sleep(backoff_seconds(failures))
-            if not await self.extend() or self._may_only_finish:
-                return False
-            failures += 1
+        async with self._writing:
+            while self._stored_sequence < sequence and not self._is_state_rejected:
+                if failures:
+                    await asyncio.sleep(backoff_seconds(failures))
+                if not await self.extend(with_state=True) or self._may_only_finish:
+                    return False
+                failures += 1
         return True
+
+    async def store_cursors(self) -> None:
+        """Keeps storing the changes that no step waits for. `maintain` must not wait for these writes."""
+        while True:
+            if not await self.store_state():
+                self._extend_at = time.monotonic()  # A plain extension decides whether the handler must stop.
+            await asyncio.sleep(_PROGRESS_INTERVAL_SECONDS)
 
     async def enqueue(self, queue: str, job: bytes) -> Json:
         """Enqueues a job for the handler, and retries during an outage until the lease is abandoned."""
@@ -121,17 +135,17 @@ class LeaseKeeper:
             failures += 1
             await asyncio.sleep(backoff_seconds(failures))
 
-    async def extend(self, *, final: bool = False, with_logs: bool = True) -> bool:
-        """Extends the lease, and sends the job's progress, log lines and resume state. Returns False if the lease is lost."""
+    async def extend(self, *, final: bool = False, with_logs: bool = True, with_state: bool = False) -> bool:
+        """Extends the lease, and sends the job's progress and log lines. Returns False if the lease is lost."""
         if not with_logs or (self._is_sending_logs and not final):  # Log lines are confirmed one batch at a time.
-            return await self._extend([])
+            return await self._extend([], with_state)
         self._is_sending_logs = True
         try:
-            return await self._extend(self._job._logs.batch(final=final))
+            return await self._extend(self._job._logs.batch(final=final), with_state)
         finally:
             self._is_sending_logs = False
 
-    async def _extend(self, logs: list[Json]) -> bool:
+    async def _extend(self, logs: list[Json], with_state: bool) -> bool:
         job, progress, sent_at = self._job, self._job._progress, time.monotonic()
         item = {"token": self._token, "leaseMs": round(self.duration_seconds * 1000)}
         report = dict(progress) if self.has_unsent_progress else {}
@@ -139,7 +153,7 @@ class LeaseKeeper:
             report["logs"] = logs
         try:
             async with asyncio.timeout(self._extension_timeout_seconds):
-                result = await self._send_extension(item | report | self.unsent_state)
+                result = await self._send_extension(item | report | (self.unsent_state if with_state else {}))
         except (RaftQueueError, TimeoutError) as error:
             self._api.warn(error)
             if not (isinstance(error, RaftQueueError) and error.code in ("unauthorized", "forbidden")):

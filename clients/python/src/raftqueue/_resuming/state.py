@@ -10,7 +10,7 @@ from .._options import ENCODING_ERRORS, encode
 
 Kind = Literal["step", "cursor", "wait", "sleep", "failure", "attempt", "order", "hold", "call"]
 
-MAX_BYTES = 64 * 1024
+MAX_BYTES = 1 << 20
 
 
 class StateError(Exception):
@@ -25,6 +25,7 @@ class State:
     sequence: int = 0
     leased: Json = field(default_factory=dict)
     has_new_failure: bool = False
+    max_bytes: int = MAX_BYTES  # An upper bound of the size, because measuring every change would block the event loop.
 
     @property
     def has_progressed(self) -> bool:
@@ -55,11 +56,10 @@ class State:
             raise StateError(f"The value of the {subject} {name!r} is not valid JSON ({error}). {advice}.") from None
         entries = self.members.get(_section_of(kind), {})
         members = {**self.members, _section_of(kind): {**entries, name: json.loads(encoded)}}
-        # A cursor is advanced often but rarely grows, so the whole state is measured only if it does.
-        has_grown = name not in entries or len(encoded) > len(encode(entries[name]))
-        if has_grown:
-            _check_size(members, f"the {kind} {name!r}")
-        return State(members, self.sequence + 1, self.leased, self.has_new_failure or (kind == "failure" and name not in entries))
+        growth = len(encoded) + (-len(encode(entries[name])) if name in entries else len(encode({_section_of(kind): {name: 0}})))
+        size = _check_size(members, self.max_bytes + growth, f"the {kind} {name!r}")
+        has_new_failure = self.has_new_failure or (kind == "failure" and name not in entries)
+        return State(members, self.sequence + 1, self.leased, has_new_failure, size)
 
     def contained(self, key: str) -> list[str]:
         """Returns the keys that were used directly in a step's body, or in a cursor's finished iterations."""
@@ -69,13 +69,13 @@ class State:
         if keys == self.contained(key):
             return self
         state = self._with_section("contains", self.members.get("contains", {}) | {key: keys})
-        _check_size(state.members, f"the names in {key!r}")
-        return state
+        max_bytes = self.max_bytes + len(encode({"contains": {key: keys}}))
+        return replace(state, max_bytes=_check_size(state.members, max_bytes, f"the names in {key!r}"))
 
     def with_holds(self, holds: Json) -> "State":
         """Omits the holds if they would take space that results may need."""
         state = self._with_section("holds", self.members.get("holds", {}) | holds)
-        return state if len(encode(state.members)) <= MAX_BYTES // 2 else self
+        return replace(state, max_bytes=size) if (size := len(encode(state.members))) <= MAX_BYTES // 2 else self
 
     def without(self, names: Collection[str], *kinds: Kind) -> "State":
         state = self
@@ -100,7 +100,7 @@ def parse_state(stored: object) -> State:
         and all(name in _SECTIONS and isinstance(entries, dict) for name, entries in members.items())
         and all(_SECTIONS[name](entry) for name, entries in members.items() for entry in entries.values())
     ):
-        raise StateError("The job's resume state was not written by steps, cursors or waits. Clear it, and retry the job.")
+        raise StateError("The job's resume state has an unknown format.")
     members = _without_empty(members)
     return State(members, leased=members)
 
@@ -113,12 +113,13 @@ def _without_empty(members: Json) -> Json:
     return {name: entries for name, entries in members.items() if entries}
 
 
-def _check_size(members: Json, addition: str) -> None:
-    if (size := len(encode(members))) > MAX_BYTES:
+def _check_size(members: Json, size: int, addition: str) -> int:
+    if size > MAX_BYTES and (size := len(encode(members))) > MAX_BYTES:
         raise StateError(
             f"With {addition}, the job's resume state would have {size} bytes, but the limit is {MAX_BYTES}. "
             "Store large values elsewhere and keep their keys, and use a cursor instead of one step for each item."
         )
+    return size
 
 
 def _is_names(names: object) -> bool:

@@ -25,7 +25,7 @@ class StepMethods:
             StepError: The function's error is final, in this run or an earlier one: it is a `PermanentError` or one of the
                 step's `final_errors`, or the step or the job has no attempts left.
             JobSuspended: The function raised another error, which fails the job's attempt, or the worker is stopping.
-            PermanentError: The name was already used, the result is not JSON, the job's state exceeds 64 KiB, or a Django
+            PermanentError: The name was already used, the result is not JSON, the job's state exceeds 1 MiB, or a Django
                 transaction is open.
             asyncio.CancelledError: The handler is cancelled, for example because its lease is lost.
         """

@@ -2,7 +2,7 @@ import { PermanentError } from "../../errors.js";
 import { copyValue } from "../../values.js";
 import { byteLength } from "../../wire.js";
 
-const MAX_BYTES = 64 * 1024;
+const MAX_BYTES = 1024 * 1024;
 const SECTIONS = ["steps", "cursors", "waits", "sleeps", "failures", "attempts", "order", "holds", "contains", "after"] as const;
 
 export type Section = (typeof SECTIONS)[number];
@@ -50,9 +50,7 @@ export class ResumeState {
 
   /** Throws a `PermanentError` if `stored` has another shape. */
   constructor(stored: unknown) {
-    if (!isState((stored ??= {}))) {
-      throw new PermanentError("The job's resumeState was not written by steps, cursors or waits. Clear it, and retry the job.");
-    }
+    if (!isState((stored ??= {}))) throw new PermanentError("The job's resume state has an unknown format.");
     for (const section of SECTIONS) {
       for (const [name, value] of Object.entries(stored[section] ?? {})) this.set(section, name, value);
     }
@@ -177,7 +175,7 @@ export function serialize(section: Section, name: string, value: unknown): strin
   }
 }
 
-function isState(value: unknown): value is Partial<Record<Section, object>> {
+export function isState(value: unknown): value is Partial<Record<Section, object>> {
   const isSection = ([name, entries]: [string, unknown]) => SECTIONS.includes(name as Section) && isObject(entries);
   if (!isObject(value) || !Object.entries(value).every(isSection)) return false;
   const all = (section: Section, isEntry: (entry: unknown) => boolean) => Object.values(value[section] ?? {}).every(isEntry);

@@ -1,0 +1,73 @@
+"""Large states, and the states of other versions."""
+
+import asyncio
+
+from step_support import StepCase
+from support import api, new_name, until
+
+from raftqueue import PermanentError
+from raftqueue.testing import FakeJob
+
+
+def has_state(request):
+    return request.path.endswith("/extend") and any("resumeState" in item for item in request.body["extends"])
+
+
+class StateTests(StepCase):
+    async def test_a_state_can_be_filled_to_its_last_byte(self):
+        def fill(job, extra=0):
+            job.step("é", lambda: job.step("b", int))
+            used = '{"steps":{"b":0,"é":0,"c":""},"contains":{"step:é":["step:b"]}}'
+            job.step("c", lambda: "x" * (2**20 - len(used.encode()) + extra))
+            return self.act("end", OSError())
+
+        self.assertEqual("end", await self.result(await self.begin(fill)))
+        with self.assertRaisesRegex(PermanentError, "1048577 bytes"):
+            await asyncio.to_thread(fill, FakeJob(), 1)
+        with self.assertRaisesRegex(PermanentError, "the limit"):
+            FakeJob(resume_state={"steps": {"a": "x" * 1_000_000}}).cursor("c", "").advance("x" * 50_000)
+
+    async def test_a_lease_is_extended_while_its_state_write_hangs(self):
+        async def handle(job):
+            job.cursor("row", 0).advance(1)
+            await asyncio.Event().wait()
+
+        proxy = await self.proxy(lambda request: "freeze" if has_state(request) else None)
+        self.start(handle, servers=proxy.url, lease=3, grace_period=0)
+        await self.enqueue(max_attempts=1)
+        await until(lambda: len(proxy.sent_to("/extend")) >= 2)
+        self.assertIn(False, map(has_state, proxy.sent_to("/extend")))
+        await until(lambda: any(map(has_state, proxy.requests)) and not has_state(proxy.sent_to("/extend")[-1]))
+        self.assertEqual({1}, {len(request.body["extends"]) for request in proxy.requests if has_state(request)})
+
+    async def test_concurrent_steps_share_their_writes(self):
+        async def handle(job):
+            await asyncio.gather(*(job.step_async(f"s{i}", asyncio.sleep, 0) for i in range(100)))
+
+        proxy = await self.proxy()
+        await self.result(await self.begin(handle, servers=proxy.url))
+        self.assertLess(sum(len(request.body["extends"]) for request in proxy.requests if has_state(request)), 20)
+
+    async def test_an_unknown_state_is_left_for_a_newer_worker(self):
+        for state in ({"steps": {"a": 1}, "future": {"a": 1}}, {"steps": []}, 7):
+            self.queue, self.effects = new_name(), []
+            job_id = await self.enqueue(max_attempts=1)
+            [job] = api("POST", "leases", {"queues": [self.queue]})["jobs"]
+            api("POST", "leases/release", {"releases": [{"token": job["lease"]["token"], "resumeState": state}]})
+            with self.assertLogs("raftqueue", "WARNING") as logs:
+                self.start(lambda job: job.step(self.act("a"), int))
+                job = await self.job_where(job_id, lambda job: job["state"] in ("scheduled", "dead"))
+            self.assertEqual(("scheduled", 0, state, []), (job["state"], job["attempt"], job["resumeState"], self.effects))
+            self.assertIn("newer worker", logs.output[0])
+
+    async def test_clearing_the_state_repeats_the_steps(self):
+        job_id = await self.begin(lambda job: self.step(job, "a") + self.act("b", PermanentError()))
+        await self.death(job_id)
+        self.assertIsNone((await self.client.clear_resume_state(job_id)).resume_state)
+        await self.result(self.retry(job_id))
+        self.assertEqual(["a", "b", "a", "b"], self.effects)
+
+    async def test_a_failure_is_logged_with_the_configured_limit(self):
+        with self.assertLogs("raftqueue", "WARNING") as logs:
+            await self.result(await self.begin(lambda job: [self.step(job, name, OSError()) for name in "abc"], max_attempts=25))
+        self.assertIn("(attempt 3, failure 1 of 25)", logs.output[-1])

@@ -1,0 +1,58 @@
+// State writes, and the states of other versions.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PermanentError, RetryAfterError } from "raftqueue";
+import { api, client, gate, jobWhere, runJob, startProxy, until } from "../support.mjs";
+
+test("plain extensions share no request with state writes that hang", async (t) => {
+  const thawed = gate();
+  const proxy = await startProxy(t, ({ body }) => (body?.includes('"resumeState"') ? thawed.opened : undefined));
+  const sent = () => proxy.requests.filter(({ path }) => path.endsWith("/extend")).map(({ body }) => JSON.parse(body).extends);
+  // A job that ends with progress sends a plain extension, here in the same turn as the other job's write.
+  const started = gate();
+  const plain = (job) => (started.open(), job.setProgress(1));
+  const { queue, result } = await runJob(t, ({ step }) => step("a", () => started.opened), { proxy, handlers: { plain } });
+  const { id } = await client.enqueue(queue, { type: "plain" });
+  try {
+    await until(() => sent().flat().length >= 2);
+    for (const items of sent()) assert.equal(new Set(items.map((item) => "resumeState" in item)).size, 1);
+    await client.waitForResult(id);
+  } finally {
+    thawed.open();
+  }
+  await result();
+});
+
+test("an unknown state is left for a newer worker", async (t) => {
+  for (const resumeState of [
+    { steps: { a: 1 }, future: { a: 1 } },
+    7,
+    { steps: [] },
+    { waits: { a: { first: 0 } } },
+    { waits: { a: { first: 0, count: 0, failed: { 0: 1 } } } },
+  ]) {
+    let calls = 0;
+    const { id, worker } = await runJob(t, ({ step }) => (calls++, step("a", () => 1)), { resumeState });
+    const job = await jobWhere(id, ({ state }) => state === "scheduled" || state === "dead");
+    assert.deepEqual([job.state, job.attempt, job.resumeState, calls], ["scheduled", 0, resumeState, 0]);
+    assert.match(worker.messages[0], /newer worker/);
+  }
+});
+
+test("clearing the state repeats the steps", async (t) => {
+  const run = async ({ step }) => (await step("a", () => "ran")) ?? Promise.reject(new PermanentError("stale"));
+  const { id, result } = await runJob(t, run, { resumeState: { steps: { a: null } } });
+  await assert.rejects(result(), /stale/);
+  assert.equal((await client.clearResumeState(id)).resumeState, undefined);
+  await api("POST", `jobs/${id}/retry`, {});
+  assert.equal(await result(), "ran");
+});
+
+test("a failure is logged with the configured limit", async (t) => {
+  const { result, worker } = await runJob(t, async ({ attempt, cursor }) => {
+    await cursor("row", 0).advance(attempt);
+    if (attempt <= 3) throw new RetryAfterError("again", 0);
+  });
+  await result();
+  assert.match(worker.messages[2], /in attempt 3 \(failure 1 of 25\)/);
+});

@@ -308,8 +308,14 @@ class JobRun:
 
     def _start_keeper(self) -> None:
         self._keeper = self._invoker.loop.create_task(self._keep_lease())
-        writer = self._invoker.loop.create_task(self._lease.store_cursors())
+        writer = self._invoker.loop.create_task(self._store_cursors())
         self._keeper.add_done_callback(lambda _: writer.cancel())
+
+    async def _store_cursors(self) -> None:
+        try:
+            await self._lease.store_cursors()
+        except Exception as error:
+            self._lose(error)
 
     async def _keep_lease(self) -> None:
         try:

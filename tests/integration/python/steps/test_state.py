@@ -1,11 +1,13 @@
 """Large states, and the states of other versions."""
 
 import asyncio
+from unittest import mock
 
 from step_support import StepCase
-from support import api, new_name, until
+from support import PATIENCE_SECONDS, api, new_name, until
 
 from raftqueue import PermanentError
+from raftqueue._leasing.lease_keeper import LeaseKeeper
 from raftqueue.testing import FakeJob
 
 
@@ -39,6 +41,12 @@ class StateTests(StepCase):
         self.assertIn(False, map(has_state, proxy.sent_to("/extend")))
         await until(lambda: any(map(has_state, proxy.requests)) and not has_state(proxy.sent_to("/extend")[-1]))
         self.assertEqual({1}, {len(request.body["extends"]) for request in proxy.requests if has_state(request)})
+
+    async def test_a_worker_that_cannot_store_cursors_fails(self):
+        await self.enqueue()
+        with mock.patch.object(LeaseKeeper, "store_state", side_effect=MemoryError), self.assertRaises(MemoryError):
+            self.start(lambda job: asyncio.Event().wait())
+            await asyncio.wait_for(self.running, PATIENCE_SECONDS)
 
     async def test_concurrent_steps_share_their_writes(self):
         async def handle(job):

@@ -17,7 +17,7 @@ internal static class Driver
     private static readonly ConcurrentDictionary<int, TaskCompletionSource<Response>> Requests = new();
     private static int _lastTicket;
 
-    public static async Task<JsonText> AskAsync(JobContext context, string label, string? argument = null)
+    public static async Task<JsonText> AskAsync(JobContext context, string label, object? argument = null)
     {
         int ticket = Interlocked.Increment(ref _lastTicket);
         if (ticket == 1)

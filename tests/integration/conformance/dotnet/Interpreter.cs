@@ -61,6 +61,8 @@ internal sealed class Interpreter(HandlerProgram program, JobContext context)
         {
             case "ask":
                 return await Driver.AskAsync(context, label);
+            case "report":
+                return await Driver.AskAsync(context, label, await RunAsync(operation.Body!, path));
             case "step":
                 Type[] finalErrors = operation.FinalErrors ? [typeof(Invalid)] : [];
                 var stepOptions = new StepOptions { Attempts = operation.Attempts, FinalErrors = finalErrors };
@@ -99,7 +101,9 @@ internal sealed class Interpreter(HandlerProgram program, JobContext context)
             case "all":
                 return await Task.WhenAll(operation.Branches!.Select(branch => RunAsync(branch, path)));
             case "race":
-                return await await Task.WhenAny(operation.Branches!.Select(branch => RunAsync(branch, path)));
+                Task<List<object?>>[] started = [.. operation.Branches!.Select(branch => RunAsync(branch, path))];
+                await RunAsync(operation.Body!, path);
+                return await await Task.WhenAny(started);
             default:
                 throw new ArgumentException($"Unknown operation: {operation.Op}.");
         }

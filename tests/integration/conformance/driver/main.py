@@ -43,8 +43,10 @@ SCENARIOS = [
     *from_step.SCENARIOS,
 ]
 
-# A race needs an asynchronous handler.
-INAPPLICABLE = [(examples.timer_beats_step, "python-threads")]
+# Concurrent top-level steps need an asynchronous handler.
+INAPPLICABLE = [
+    (each, "python-threads") for each in (examples.timer_beats_step, examples.race_needs_a_step, examples.many_concurrent_steps)
+]
 
 # Scenarios mostly wait, but each starts processes, so a higher number would overload two cores.
 CONCURRENT_TRIALS = 8

@@ -67,6 +67,8 @@ class AsyncInterpreter:
         match op["op"]:
             case "ask":
                 return await self.ask(label)
+            case "report":
+                return await self.ask(label, await self.block(op["body"], path))
             case "step":
                 steps = job.with_step_options(attempts=op.get("attempts"), final_errors=[Invalid] if "finalErrors" in op else [])
                 return await self.step(steps, name, lambda: self.block(op["body"], path))
@@ -94,8 +96,10 @@ class AsyncInterpreter:
                 await self.sleep(name, op["durationMs"] / 1000)
             case "try":
                 return await self.try_catch(op, path)
-            case "all" | "race":
-                return await self.branch([self.block(branch, path) for branch in op["branches"]], is_race=op["op"] == "race")
+            case "all":
+                return await self.gather([self.block(branch, path) for branch in op["branches"]])
+            case "race":
+                return await self.race([self.block(branch, path) for branch in op["branches"]], self.block(op["body"], path))
             case _:
                 raise raftqueue.PermanentError(f"Unknown operation: {op}")
         return None
@@ -136,9 +140,15 @@ class AsyncInterpreter:
     async def create_external(self, name, options):
         return await self.job.create_external_async(name, **options)
 
-    async def branch(self, branches, is_race):
+    async def gather(self, branches):
+        return await asyncio.gather(*branches)
+
+    async def race(self, branches, meanwhile):
         tasks = [asyncio.create_task(branch) for branch in branches]
-        return await (next(iter(asyncio.as_completed(tasks))) if is_race else asyncio.gather(*tasks))
+        await meanwhile
+        # As in the other languages, the first one listed wins among those that have already finished.
+        finished = [task for task in tasks if task.done()]
+        return await next(iter(finished or asyncio.as_completed(tasks)))
 
 
 class BlockingInterpreter(AsyncInterpreter):
@@ -159,17 +169,24 @@ class BlockingInterpreter(AsyncInterpreter):
     async def create_external(self, name, options):
         return self.job.create_external(name, **options)
 
-    async def branch(self, branches, is_race):
+    async def gather(self, branches):
+        with concurrent.futures.ThreadPoolExecutor(len(branches)) as threads:
+            return [future.result() for future in submit_all(threads, branches)]
+
+    async def race(self, branches, meanwhile):
         # Leaving the executor joins its threads, unless a race has a winner.
         threads, has_winner = concurrent.futures.ThreadPoolExecutor(len(branches)), False
         try:
-            futures = [threads.submit(contextvars.copy_context().run, complete, branch) for branch in branches]
-            if not is_race:
-                return [future.result() for future in futures]
+            futures = submit_all(threads, branches)
+            await meanwhile
             value, has_winner = next(concurrent.futures.as_completed(futures)).result(), True
             return value
         finally:
             threads.shutdown(wait=not has_winner)
+
+
+def submit_all(threads, branches):
+    return [threads.submit(contextvars.copy_context().run, complete, branch) for branch in branches]
 
 
 def complete(coroutine):

@@ -17,8 +17,10 @@ const emit = (event, fields) => console.log(JSON.stringify({ event, ...fields })
 /** The functions that receive the driver's responses, by ticket. */
 const resolvers = [];
 
-async function ask(id, label, eventOutcome) {
-  const { value, error } = await new Promise((resolve) => emit("ask", { id, label, ticket: resolvers.push(resolve) - 1 }));
+async function ask(id, label, argument, eventOutcome) {
+  const { value, error } = await new Promise((resolve) => {
+    emit("ask", { id, label, argument, ticket: resolvers.push(resolve) - 1 });
+  });
   if (error === "Declined") throw ApplicationFailure.nonRetryable(label, error, { code: 402 });
   if (error) throw new { Invalid, Unavailable }[error](label);
   if (eventOutcome) await client.workflow.getHandle(String(id)).signal("event", label, eventOutcome);

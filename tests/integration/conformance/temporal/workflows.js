@@ -2,7 +2,7 @@
 // Retries, final errors and the order of completions are left to Temporal, because they are what the suite compares.
 import * as temporal from "@temporalio/workflow";
 
-function ask(context, label, { name, attempts, finalErrors } = {}) {
+function ask(context, label, { name, attempts, finalErrors, argument } = {}) {
   const activities = temporal.proxyActivities({
     activityId: name,
     startToCloseTimeout: "10 minutes",
@@ -12,7 +12,7 @@ function ask(context, label, { name, attempts, finalErrors } = {}) {
       nonRetryableErrorTypes: finalErrors ? ["Invalid"] : [],
     },
   });
-  return activities.ask(context.id, label, context.outcomes[label.split(" ")[0]]);
+  return activities.ask(context.id, label, argument, context.outcomes[label.split(" ")[0]]);
 }
 
 /** Returns what a `StepError` has: the step's name, and the type, message and details of its error. */
@@ -25,12 +25,13 @@ export function fieldsOf(failure) {
 
 const operations = {
   ask: ({ label }, context) => ask(context, label),
+  report: async ({ label, body }, context) => ask(context, label, { argument: await runBlock(body, context) }),
   /** An activity cannot call activities, so a step that contains steps is a child workflow. */
   async step(step, context) {
     const { name, body } = step;
     if (body.length === 1 && body[0].op === "ask") return [await ask(context, expand(body[0].label, context), step)];
     const workflowId = `${temporal.workflowInfo().workflowId}/${name}`;
-    const { value, followUps } = await temporal.executeChild(program, { workflowId, args: [{ ...context, body }] });
+    const { value, followUps } = await temporal.executeChild(program, { workflowId, args: [{ ...context, races: undefined, body }] });
     context.followUps.push(...followUps);
     return value;
   },
@@ -72,7 +73,12 @@ const operations = {
     }
   },
   all: ({ branches }, context) => Promise.all(branches.map((block) => runBlock(block, context))),
-  race: ({ branches }, context) => Promise.race(branches.map((block) => runBlock(block, context))),
+  async race({ branches, body }, context) {
+    const started = branches.map((block) => runBlock(block, context));
+    context.races.push(Promise.allSettled(started));
+    if (body.length > 0) await runBlock(body, context);
+    return Promise.race(started);
+  },
 };
 
 const expand = (text, { path }) => text?.replaceAll("$", path);
@@ -87,9 +93,12 @@ async function runBlock(block, context) {
 }
 
 export async function program({ body, ...inherited }) {
-  const context = { path: "", ...inherited, events: {}, followUps: [] };
+  const context = { path: "", ...inherited, events: {}, followUps: [], races: [] };
   temporal.setHandler(temporal.defineSignal("event"), (name, outcome) => void (context.events[name] = outcome));
-  return { value: await runBlock(body, context), followUps: context.followUps };
+  const value = await runBlock(body, context);
+  // A deliberate difference: Temporal would abandon the losers here, whereas a job retries every step that it has called.
+  await Promise.all(context.races);
+  return { value, followUps: context.followUps };
 }
 
 export async function child(row) {

@@ -31,6 +31,7 @@ async function ask({ id, fence }, label, argument = null) {
 
 const operations = {
   ask: ({ label }, { job }) => ask(job, label),
+  report: async ({ label, body }, context) => ask(context.job, label, await runBlock(body, context)),
   step: ({ name, body, attempts, finalErrors }, context) =>
     context.job.step(name, () => runBlock(body, context), { attempts, finalErrors: finalErrors ? [Invalid] : [] }),
   async loop({ name, count, body }, context) {
@@ -73,7 +74,12 @@ const operations = {
     }
   },
   all: ({ branches }, context) => Promise.all(branches.map((block) => runBlock(block, context))),
-  race: ({ branches }, context) => Promise.race(branches.map((block) => runBlock(block, context))),
+  async race({ branches, body }, context) {
+    const started = branches.map((block) => runBlock(block, context));
+    void Promise.allSettled(started); // A branch can fail before the race handles its rejection.
+    if (body.length > 0) await runBlock(body, context);
+    return Promise.race(started);
+  },
 };
 
 const inIteration = (context, index) => ({ ...context, path: `${context.path}.${index}` });

@@ -17,8 +17,7 @@ PROGRAMS_PER_RESTART = 6
 
 def generated_programs(t, seeds):
     world, rejected, executions = World(t), 0, 0
-    # Threads complete in no reproducible order, so a race needs an asynchronous handler, as it does in Temporal.
-    programs = [generate(seed, with_races=t.language != "python-threads") for seed in seeds]
+    programs = [generate(seed, is_blocking=t.language == "python-threads") for seed in seeds]
     for first in range(0, len(seeds), PROGRAMS_PER_RESTART):
         for rejections in compare(t, world, programs[first : first + PROGRAMS_PER_RESTART]):
             rejected += any(rejections)

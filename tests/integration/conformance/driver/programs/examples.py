@@ -3,12 +3,13 @@
 import time
 
 from trial import HOUR_MS
-from waiting import expect, require
+from waiting import Failure, expect, require
 
 from .comparison import is_rejected
 from .execution import STOP, Execution
+from .model import Model
 from .responses import OUTCOMES, respond
-from .syntax import ask, catch, event, external, loop, race, sleep, step, then, together, try_catch, wait
+from .syntax import ask, catch, event, external, loop, race, report, sleep, step, then, together, try_catch, wait
 from .world import World
 
 
@@ -70,6 +71,27 @@ def timer_beats_step(t):
     execution = Execution(body, STOP, respond=respond_late)
     [job] = World(t).run(execution)
     expect("the winner and the runs", (job["result"][0], len(execution.asks["timer"])), (["timer"], 3))
+
+
+def race_needs_a_step(t):
+    """Shows that the comparison can fail. A replay finds both steps finished after its pause, and takes the first one listed."""
+
+    def respond_late(label, call):
+        if label == "pause":
+            time.sleep(1)
+        return respond(label, call)
+
+    contest = race([step("slow 1", ask("slow 1"))], [step("work", ask("work"))], meanwhile=[ask("pause")]), ask("decided 1")
+    inside = Execution([report("winner", step("contest", *contest)), sleep("rest")], respond=respond_late)
+    outside = Execution([report("winner", *contest), sleep("rest")], respond=respond_late)
+    expect("the states", [job["state"] for job in World(t).run(inside, outside)], ["succeeded", "succeeded"])
+    inside.check_effects(Model(inside.body))
+    try:
+        outside.check_effects(Model(outside.body))
+    except Failure as failure:
+        require(f"the comparison reports the winner ({failure})", "the same winner" in str(failure))
+    else:
+        raise Failure("The comparison accepted the race outside a step.")
 
 
 def many_concurrent_steps(t):
@@ -142,6 +164,7 @@ SCENARIOS = [
     compensation,
     sleep_is_not_pulled_ahead,
     timer_beats_step,
+    race_needs_a_step,
     many_concurrent_steps,
     children_from_changing_rows,
     racing_waits,

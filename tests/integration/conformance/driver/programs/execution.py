@@ -20,6 +20,7 @@ class Execution:
         self._respond = respond
         self._numbers = itertools.count()
         self._held = []
+        self._succeeded = set()
         self._has_failed_loser = False
 
     def on_ask(self, event, response=None):
@@ -31,6 +32,8 @@ class Execution:
         for request, value in pending:
             if responses.awaited_label(request["label"]) in (None, *self.asks):
                 due.append(value | {"ticket": request["ticket"]})
+                if "value" in value:
+                    self._succeeded.add(request["label"])
             elif self._is_interrupted(request):  # This run may never decide its race, and the worker waits for the loser.
                 self._has_failed_loser = True
                 due.append({"error": "Crash", "ticket": request["ticket"]})
@@ -40,12 +43,22 @@ class Execution:
 
     def check_effects(self, model):
         expect("the labels that only the program or only the model reached", set(self.asks) ^ set(model.positions), set())
+        expect("the steps that were left without a result", model.required - self._succeeded, set())
+        self._check_winners(model)
         for label, calls in model.calls.items():
             asks, allowed = self.asks[label], self._allowed_calls(model, label, calls)
             require(f"{label!r} is called {allowed} times ({len(asks)} calls)", len(asks) in allowed)
             for earlier in model.positions[label].done:
                 is_ordered = all(self.asks[earlier][end]["number"] < asks[end]["number"] for end in (0, -1))
                 require(f"{earlier!r} precedes {label!r}", is_ordered)
+
+    def _check_winners(self, model):
+        for label, (faster, slower, decided) in model.winners.items():
+            first, *later = (each["argument"] for each in self.asks[label])
+            require(f"every run has the same winner ({[first, *later]})", all(each == first for each in later))
+            # A step that runs again repeats its race, in which the slower branch is no longer held back.
+            allowed = [faster, slower] if len(self.asks[decided]) > 1 else [faster]
+            require(f"the winner is one of {allowed} ({first})", any(each in first[0] for each in allowed))
 
     def _allowed_calls(self, model, label, calls):
         allowed = {calls}

@@ -8,7 +8,7 @@ import random
 from dataclasses import dataclass
 
 from .model import Model
-from .syntax import ask, catch, event, external, loop, race, repeat, sleep, step, then, together, try_catch, wait
+from .syntax import ask, catch, event, external, loop, race, repeat, report, sleep, step, then, together, try_catch, wait
 
 # The cost of a program grows with the square of its positions.
 POSITIONS = range(10, 31)
@@ -40,11 +40,11 @@ class Program:
     has_mistake: bool
 
 
-def generate(seed, *, with_races=True):
+def generate(seed, *, is_blocking=False):
     rng = random.Random(seed)
     body = []
     while len(Model(body).positions) not in POSITIONS:
-        body = _Generator(rng, with_races).block(set(), depth=0)
+        body = _Generator(rng, is_blocking).program()
     has_mistake = seed % SEEDS_PER_MISTAKE == 0
     if has_mistake:
         pauses = [index for index, each in enumerate(body) if each.get("label", "").startswith("pause")]
@@ -55,13 +55,20 @@ def generate(seed, *, with_races=True):
 class _Generator:
     """Follows the rules for handlers in docs/guides/long-jobs.md. `banned` has the operations that the context rules out."""
 
-    def __init__(self, rng, with_races):
+    def __init__(self, rng, is_blocking):
         self._rng = rng
-        self._with_races = with_races
+        self._is_blocking = is_blocking
         self._numbers = itertools.count()
 
+    def program(self):
+        """A loser's failure would end the run at an arbitrary position, so outside steps, only the last race has one."""
+        if self._is_blocking:
+            return self.block({"race"}, depth=0)
+        last = self._race(self._rng.choice(["slow flaky", "slow decline"])) if self._rng.random() < 0.25 else []
+        return self.block(set(), depth=0) + last
+
     def block(self, banned, depth):
-        kinds = ["work", "flaky", "then", "wait", "event", "sleep", *(["race"] if self._with_races else [])]
+        kinds = ["work", "flaky", "then", "wait", "event", "sleep", "race", "contest", "contest"]
         if depth < MAX_DEPTH:
             kinds += ["step", "loop", "loop", "repeat", "try", "try", "try", "all"]
         length = self._rng.randint(1, 2) if depth else self._rng.randint(2, 4)
@@ -94,10 +101,14 @@ class _Generator:
             case "try":
                 return [self._try(banned, depth)]
             case "race":
-                return self._race()
+                return self._race("slow")
+            case "contest":
+                return [report(self._name("winner"), self._contest(name))]
             case "all":
                 # The languages differ in when a failed branch ends the whole, and concurrent steps share the job's attempts.
-                banned = banned | {"loop", "race", "throw", "exhaust", *_WAITS}
+                banned = banned | {"loop", "race", "contest", "throw", "exhaust", *_WAITS}
+                if self._is_blocking:  # Other threads can call steps only inside a step.
+                    return [step(name, together(*(self.block(banned | {"then"}, depth) for _ in range(2))))]
                 return [together(*(self.block(banned, depth) for _ in range(2)))]
 
     def _try(self, banned, depth):
@@ -128,11 +139,27 @@ class _Generator:
         failing = self._step(kind, **options)
         return step(self._name("step"), self._step("work"), failing) if self._rng.random() < 0.3 else failing
 
-    def _race(self):
-        rng, loser = self._rng, self._step("slow")
+    def _race(self, loser_kind):
+        """Returns a race without an enclosing step or a pause. Workers keep its winner as a best effort."""
+        rng, loser = self._rng, self._step(loser_kind)
         winner = [self._step(kind) for kind in rng.choice([["work"], ["work"], ["work", "work"], ["decline"]])]
-        contest = try_catch([race(*rng.sample([winner, [loser]], 2))], catch(self._step("work")))
-        return [contest, ask(loser["name"].replace("slow", "decided"))]
+        caught = try_catch([race(*rng.sample([winner, [loser]], 2))], catch(self._step("work")))
+        return [caught, ask(loser["name"].replace("slow", "decided"))]
+
+    def _contest(self, name):
+        """Returns a step in which plain calls or inner steps race. Each gap may have a pause, which changes a replay's timing."""
+        rng = self._rng
+        has_steps = not self._is_blocking and rng.random() < 0.6
+        slow = self._name(rng.choice(["slow", "slow flaky"]) if has_steps else "slow")
+
+        def pause():
+            return [ask(self._name("pause"))] if rng.random() < 0.5 else []
+
+        def call(label):
+            return step(label, ask(label)) if has_steps else ask(label)
+
+        branches = [*pause(), call(self._name("work")), *pause()], [*pause(), call(slow)]
+        return step(name, *pause(), race(*rng.sample(branches, 2), meanwhile=pause()), ask(slow.replace("slow", "decided")))
 
     def _step(self, kind, **options):
         name = self._name(kind)

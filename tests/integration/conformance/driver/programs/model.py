@@ -3,10 +3,11 @@
 temporal.py verifies this model against Temporal.
 """
 
+import contextlib
 from collections import Counter
 from dataclasses import dataclass, replace
 
-from .responses import MAX_ATTEMPTS, OUTCOMES, kind_of, respond
+from .responses import MAX_ATTEMPTS, OUTCOMES, awaited_label, kind_of, respond
 
 
 @dataclass(frozen=True)
@@ -36,6 +37,10 @@ class StepError(Exception):
         return [self.step, self.type, self.label, {"code": 402} if self.type == "Declined" else None]
 
 
+def _last_name(branch):
+    return branch[-1].get("name") or branch[-1]["label"]
+
+
 class Model:
     """Runs a program, which ends with a `result` or an `error`.
 
@@ -45,6 +50,8 @@ class Model:
         calls: How often each effect is requested.
         failed: The effects whose errors became final.
         continued: The failed effects after which a step, a wait or a sleep started, or a cursor advanced.
+        required: The effects of successful steps. Each must succeed, even if its step has lost a race.
+        winners: For each report of a race, the values of the faster and the slower branch, and the label after the race.
         timeline: The first words of the lines that the job's log must have.
     """
 
@@ -52,7 +59,8 @@ class Model:
         self.positions, self.calls = {}, Counter()
         self.guarded, self.failed, self.continued, self.timeline = set(), set(), set(), set()
         self.follow_ups, self.children, self.events = [], [], 0
-        self.result = self.error = None
+        self.required, self.winners = set(), {}
+        self.result = self.error = self._last_race = None
         self._progress = Progress()
         try:
             self.result = self._block(body, "", False)
@@ -71,6 +79,10 @@ class Model:
         match operation["op"]:
             case "ask":
                 return self._ask(label, is_effect=kind_of(label) not in ("pause", "decided"))
+            case "report":
+                self._block(operation["body"], path, is_guarded)
+                self.winners[label] = self._last_race
+                return self._ask(label, is_effect=False)
             case "step":
                 return self._step(operation, name, path)
             case "loop":
@@ -101,7 +113,7 @@ class Model:
             case "all":
                 return self._all(operation["branches"], path, is_guarded)
             case "race":
-                return self._race(operation["branches"], path, is_guarded)
+                return self._race(operation, path, is_guarded)
             case unknown:
                 raise ValueError(f"Unknown operation: {unknown}")
         return None
@@ -118,6 +130,8 @@ class Model:
                 if error.type == "Declined" or (error.type == "Invalid" and operation.get("finalErrors")):
                     break
             else:
+                if name in self.calls:
+                    self.required.add(name)
                 self._store(f'Step "{name}" succeeded after')
                 return value
         self.failed.add(error.label)
@@ -150,13 +164,17 @@ class Model:
         self._progress = end
         return values
 
-    def _race(self, branches, path, is_guarded):
-        """The loser also runs, but nothing waits for it."""
-        winner, loser = sorted(branches, key=lambda branch: kind_of(branch[0]["name"]) == "slow")
-        start = self._progress
-        self._block(loser, path, is_guarded)
+    def _race(self, operation, path, is_guarded):
+        """A losing step is retried like any other, but the program does not receive its result or its final error."""
+        winner, loser = sorted(operation["branches"], key=lambda branch: kind_of(_last_name(branch)) == "slow")
+        self._block(operation["body"], path, is_guarded)
+        start, lost = self._progress, None
+        with contextlib.suppress(StepError):
+            lost = self._block(loser, path, is_guarded)
         self._progress = start
-        return self._block(winner, path, is_guarded)
+        won = self._block(winner, path, is_guarded)
+        self._last_race = won, lost, awaited_label(_last_name(loser).replace("$", path))
+        return won
 
     def _ask(self, label, *, is_effect):
         self.positions.setdefault(label, self._progress)

@@ -20,6 +20,8 @@ def respond(label, call):
             return {"error": "Unavailable"}
         case "flaky" if call == 1:
             return {"error": "Unavailable"}
+        case "slow":
+            return respond(label.removeprefix("slow "), call)
         case "rows":
             return {"value": [f"{label} a", f"{label} b"]}
         case "empty":

@@ -5,6 +5,10 @@ def ask(label):
     return {"op": "ask", "label": label}
 
 
+def report(label, *body):
+    return {"op": "report", "label": label, "body": body}
+
+
 def step(name, *body, **options):
     return {"op": "step", "name": name, "body": body} | options
 
@@ -49,5 +53,5 @@ def together(*branches):
     return {"op": "all", "branches": branches}
 
 
-def race(*branches):
-    return {"op": "race", "branches": branches}
+def race(*branches, meanwhile=()):
+    return {"op": "race", "branches": branches, "body": meanwhile}

@@ -53,6 +53,7 @@
     - href: guides/unique-jobs.md
     - href: guides/workflows.md
     - href: guides/long-jobs.md
+    - href: guides/concurrent-steps.md
     - href: guides/sagas.md
     - href: guides/waiting.md
     - href: guides/limits.md

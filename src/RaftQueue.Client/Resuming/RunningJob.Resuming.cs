@@ -28,6 +28,10 @@ public sealed partial class RunningJob
     /// Runs a step and stores its result, or returns the stored result if the step finished in an earlier run of the job. A step
     /// runs at least once, because the worker may crash before the result is stored. Steps may run concurrently.
     /// </summary>
+    /// <remarks>
+    /// Return data only through the result, because a later run skips the body. Concurrent steps may complete in another order in
+    /// that run, so put a race inside one step, which stores its winner.
+    /// </remarks>
     /// <param name="name">Identifies the step. It must be unique in the run, and the same in every run.</param>
     /// <param name="body">
     /// The work. It must not wait or add follow-up jobs. An exception fails the job's attempt, and the retry runs the step again,

@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Lets the steps of one scope continue one at a time, and only when the scope's code has yielded, so that a race has the same
-/// winner in every run. A turn includes the handler's reaction, because the continuations of a task run inline. Thread-safe.
+/// Lets the steps of one scope continue one at a time, and only when the scope's code has yielded, as a best effort to keep a
+/// race's winner. A turn includes the handler's reaction, because the continuations of a task run inline. Thread-safe.
 /// </summary>
 /// <remarks>
 /// A thread that calls a step holds the gate until it leaves the handler's execution context. A synchronization context would not

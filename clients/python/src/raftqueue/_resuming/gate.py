@@ -1,4 +1,4 @@
-"""Delivers the outcomes of concurrent steps in the same order in every run."""
+"""Delivers the outcomes of concurrent steps in their original order, as a best effort."""
 
 import asyncio
 from collections.abc import Callable

@@ -19,7 +19,7 @@ class StepMethods:
 
         The function runs at least once. If its return annotation includes a dataclass, a model or another type that JSON
         lacks, the result is converted as a task's is. Otherwise it is returned as JSON returns it, so a tuple becomes a list.
-        In an `async def` handler, use `step_async`.
+        Return data only through the result, because a later run skips the function. In an `async def` handler, use `step_async`.
 
         Raises:
             StepError: The function's error is final, in this run or an earlier one: it is a `PermanentError` or one of the
@@ -43,7 +43,7 @@ class StepMethods:
     async def step_async(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
         """Like `step`, but calls the function on the event loop, and awaits its result if that is awaitable.
 
-        Concurrent calls complete in the same order in every run.
+        Concurrent calls may complete in another order in a later run. Put a race inside one step, which stores its winner.
         """
         steps = self._resume().steps
         return await steps.run_async(name, lambda: function(*args, **kwargs), step_result(function), self._step_policy)

@@ -2,7 +2,7 @@ import { nextTurn } from "../../async.js";
 import type { ResumeState } from "./state.js";
 
 /**
- * Delivers the outcomes of overlapping steps in the order of their ranks, so that a race has the same winner in every run. Each
+ * Delivers the outcomes of overlapping steps in the order of their ranks, as a best effort to keep a race's winner. Each
  * delivery has its own turn of the event loop, so the handler has reacted to one outcome before the next is chosen.
  */
 export class Gate {

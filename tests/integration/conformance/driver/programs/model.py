@@ -66,6 +66,7 @@ class Model:
             self.result = self._block(body, "", False)
         except StepError as error:
             self.error, self.follow_ups = error, []
+            self.required.clear()  # A dead job has no attempts left, so any error of a loser is final.
 
     def _block(self, body, path, is_guarded):
         return [self._run(operation, path, is_guarded) for operation in body]

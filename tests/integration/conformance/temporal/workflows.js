@@ -31,7 +31,10 @@ const operations = {
     const { name, body } = step;
     if (body.length === 1 && body[0].op === "ask") return [await ask(context, expand(body[0].label, context), step)];
     const workflowId = `${temporal.workflowInfo().workflowId}/${name}`;
-    const { value, followUps } = await temporal.executeChild(program, { workflowId, args: [{ ...context, races: undefined, body }] });
+    const { value, followUps } = await temporal.executeChild(program, {
+      workflowId,
+      args: [{ ...context, races: undefined, body }],
+    });
     context.followUps.push(...followUps);
     return value;
   },

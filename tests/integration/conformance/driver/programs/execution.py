@@ -49,7 +49,8 @@ class Execution:
             asks, allowed = self.asks[label], self._allowed_calls(model, label, calls)
             require(f"{label!r} is called {allowed} times ({len(asks)} calls)", len(asks) in allowed)
             for earlier in model.positions[label].done:
-                is_ordered = all(self.asks[earlier][end]["number"] < asks[end]["number"] for end in (0, -1))
+                ends = (0,) if earlier in model.detached else (0, -1)
+                is_ordered = all(self.asks[earlier][end]["number"] < asks[end]["number"] for end in ends)
                 require(f"{earlier!r} precedes {label!r}", is_ordered)
 
     def _check_winners(self, model):

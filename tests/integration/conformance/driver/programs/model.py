@@ -51,6 +51,7 @@ class Model:
         failed: The effects whose errors became final.
         continued: The failed effects after which a step, a wait or a sleep started, or a cursor advanced.
         required: The effects of successful steps. Each must succeed, even if its step has lost a race.
+        detached: The plain calls in races. No worker can stop them, so they may outlive a failed run.
         winners: For each report of a race, the values of the faster and the slower branch, and the label after the race.
         timeline: The first words of the lines that the job's log must have.
     """
@@ -59,7 +60,7 @@ class Model:
         self.positions, self.calls = {}, Counter()
         self.guarded, self.failed, self.continued, self.timeline = set(), set(), set(), set()
         self.follow_ups, self.children, self.events = [], [], 0
-        self.required, self.winners = set(), {}
+        self.required, self.detached, self.winners = set(), set(), {}
         self.result = self.error = self._last_race = None
         self._progress = Progress()
         try:
@@ -168,6 +169,7 @@ class Model:
     def _race(self, operation, path, is_guarded):
         """A losing step is retried like any other, but the program does not receive its result or its final error."""
         winner, loser = sorted(operation["branches"], key=lambda branch: kind_of(_last_name(branch)) == "slow")
+        self.detached |= {each["label"].replace("$", path) for each in (*winner, *loser) if each["op"] == "ask"}
         self._block(operation["body"], path, is_guarded)
         start, lost = self._progress, None
         with contextlib.suppress(StepError):

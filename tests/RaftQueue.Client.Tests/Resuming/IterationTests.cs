@@ -160,12 +160,29 @@ public sealed class IterationTests : ResumingFixture
         AssertSucceeded("0", "1");
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task ReturningWhileAStepRunsIsRejected(bool isNested)
+    [Fact]
+    public async Task AStepWaitsForAnInnerStepThatItHasNotAwaited()
     {
-        await RunAsync(() => isNested ? Context.StepAsync("outer", Start) : Start());
+        await RunAsync(async () =>
+        {
+            await Context.StepAsync("outer", Start);
+            await Step("last");
+        });
+        AssertSucceeded("slow", "last");
+
+        Task Start() => Task.FromResult(Context.StepAsync("slow", SlowAsync));
+
+        async Task SlowAsync()
+        {
+            await Task.Delay(50);
+            Ran.Add("slow");
+        }
+    }
+
+    [Fact]
+    public async Task ReturningWhileAStepRunsIsRejected()
+    {
+        await RunAsync(Start);
         AssertRejected("while step \"slow\" is running");
 
         Task Start() => Task.FromResult(Context.StepAsync("slow", UntilDecidedAsync));

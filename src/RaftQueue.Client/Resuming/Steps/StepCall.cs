@@ -176,8 +176,6 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
                 run.ThrowIfStopping();
             if (error is JobInterruptedException)
                 throw error;
-            if (error is null && run.RejectUnawaitedStep(_step) is { } rejection)
-                throw rejection;
             return error;
         }
         finally

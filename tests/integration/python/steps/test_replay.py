@@ -49,14 +49,18 @@ class SkippingTests(unittest.IsolatedAsyncioTestCase):
         await asyncio.gather(step, return_exceptions=True)
 
     async def test_a_step_cannot_finish_before_its_inner_step(self):
-        job, inner = FakeJob(), []
+        job, inner, ended = FakeJob(), [], []
+
+        async def slow():
+            await asyncio.sleep(0.05)
+            ended.append("inner")
 
         async def outer():
-            inner.append(asyncio.create_task(job.step_async("inner", asyncio.Event().wait)))
+            inner.append(asyncio.create_task(job.step_async("inner", slow)))
             await asyncio.sleep(0)
 
-        with self.assertRaisesRegex(PermanentError, "'inner' was still running"):
-            await job.step_async("outer", outer)
+        await job.step_async("outer", outer)
+        self.assertEqual(ended, ["inner"])
 
     def test_cursors_that_depend_on_each_other_or_on_a_step_are_rejected(self):
         def shared_inner(job):

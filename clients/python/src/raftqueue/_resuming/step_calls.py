@@ -73,7 +73,7 @@ class StepCalls:
         with self._control.lock:
             raise self._failures.deliver(call, call.failure)
 
-    def end_body(self, call: Call, ending: Ending) -> list[Call]:
+    def end_body(self, call: Call) -> list[Call]:
         """Returns the inner steps for which the step must wait, because a replay of its outcome skips them."""
         body = call.body
         with self._control.transaction():
@@ -83,8 +83,6 @@ class StepCalls:
             if body.is_cancelled:
                 for each in inner:
                     each.cancel()
-            elif ending[1] is None and not (body.is_interrupted or self._control.run.is_cancelled):
-                body.require_awaited(f"the step {call.key.name!r}")
             return inner
 
     def record(self, call: Call, ending: Ending) -> BaseException | None:

@@ -94,7 +94,7 @@ class Steps:
                 control.call(self._store(is_before_step=True))
             with control.running(call):
                 ending = call_ending(function)
-                for inner in self._calls.end_body(call, ending):
+                for inner in self._calls.end_body(call):
                     inner.ended.result()
             if (error := self._calls.record(call, ending)) is not None:
                 self._calls.fail_attempt(call, error)
@@ -111,7 +111,7 @@ class Steps:
                     ending = await await_ending(function)
                 if timeout.expired():  # A loop's timer can fire slightly early.
                     call.body.deadline = -math.inf
-                for inner in self._calls.end_body(call, ending):
+                for inner in self._calls.end_body(call):
                     await asyncio.shield(asyncio.wrap_future(inner.ended))
             if (error := self._calls.record(call, ending)) is not None:
                 for _ in range(REACTION_ITERATIONS):  # Sibling tasks may not have called their steps yet.

@@ -107,12 +107,12 @@ export class Resumption {
   /** Throws if the code of a scope has returned without doing all of its work. */
   requireComplete(scope: Scope): void {
     if (scope.interruption) throw scope.interruption.error;
-    const unfinished = scope.unfinished ?? (scope.key ? undefined : this.suspending);
+    const unfinished = scope.unfinished ?? this.suspending;
     if (unfinished) {
       // The abandoned step may never end, so the rejection does not wait for it.
       scope.running.clear();
       throw this.ending.reject(
-        `The ${scope.key ? describeKey(scope.key) : "handler"} returned while ${describeKey(unfinished)} was still running.`,
+        `The handler returned while ${describeKey(unfinished)} was still running.`,
         "Await every call. To limit a step's time, set its timeoutMs option.",
       );
     }

@@ -96,7 +96,6 @@ class StepAttempt {
       outcome = { result: await scope.call(() => action({ signal: scope.signal! })) };
       // The step may have returned early because it saw the signal.
       if (inputs.signal.aborted || ending.isFinished) ending.throwIfEnding();
-      if (!scope.timeout) this.#run.requireComplete(scope);
     } catch (error) {
       if (error instanceof JobInterruptedError) ending.interrupt(error);
       else if (inputs.signal.aborted || ending.isFinished) ending.interrupt();

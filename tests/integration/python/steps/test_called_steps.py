@@ -9,7 +9,7 @@ from unittest import mock
 from step_support import StepCase
 from support import api, new_name, until
 
-from raftqueue import PermanentError, Snooze, StepError
+from raftqueue import PermanentError, Snooze, StepError, Worker
 
 
 def lines_of(job_id, level):
@@ -133,3 +133,33 @@ class CalledStepTests(StepCase):
             may_end.set()
             await self.result(job_id)
             self.assertEqual(((), ["TimeoutError"]), (worker.stuck_jobs, self.effects))
+
+    async def test_compensation_waits_for_the_thread_of_a_step_that_timed_out(self):
+        may_end, worker = threading.Event(), Worker(self.queue)
+
+        def charge():
+            may_end.wait()
+            self.act("charge", OSError())
+
+        @worker.handler()
+        async def handle(job):
+            inner = (job.step_async, "inner") if job.payload == "nested" else ()
+            try:
+                await job.with_step_options(timeout=0.5, attempts=1).step_async("charge", *inner, asyncio.to_thread, charge)
+            except StepError as error:
+                await self.step_async(job, error.type)
+
+        self.effects = []
+        threading.Thread(target=worker.run, daemon=True).start()
+        self.addCleanup(worker.stop)
+        self.addCleanup(may_end.set)
+        ids = [await self.enqueue(payload) for payload in ("direct", "nested")]
+        await until(lambda: self.effects or len(worker.stuck_jobs) == len(ids))
+        self.assertEqual([], self.effects)
+        may_end.set()
+        for job_id in ids:
+            await self.result(job_id)
+        self.assertCountEqual(["charge", "TimeoutError"] * 2, self.effects)
+
+    async def test_a_blocking_step_rejects_a_coroutine_function(self):
+        await self.expect_rejections(("'nap' returned a coroutine.*step_async", lambda job: job.step("nap", asyncio.sleep, 0)))

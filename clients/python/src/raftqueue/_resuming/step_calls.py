@@ -2,6 +2,7 @@
 
 import asyncio
 import contextvars
+import inspect
 import logging
 import time
 from typing import Any, NoReturn
@@ -95,6 +96,9 @@ class StepCalls:
         if error is None:
             if isinstance(value, Snooze | Reschedule):
                 control.reject(f"The step {call.key.name!r} returned a {type(value).__name__}. Return it from the handler.")
+            if inspect.iscoroutine(value):
+                value.close()
+                control.reject(f"The step {call.key.name!r} returned a coroutine. Await it, and call the step with step_async.")
             value = self._convert(call, call.result.dump, value)
             with control.transaction():
                 control.state = control.state.with_entry("step", call.key.name, value)

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from .._invocation import await_ending, call_ending, unwrap
+from .._threads import track_thread_calls
 from .gate import REACTION_ITERATIONS, Gate
 from .holds import is_held
 from .run_control import RunControl
@@ -106,13 +107,15 @@ class Steps:
             await self.after_replays(is_body=True)
             if self._stored_sequence < control.decided_sequence:
                 await control.call_async(self._store(is_before_step=True))
-            with control.running(call):
+            with control.running(call), track_thread_calls() as thread_calls:
                 async with asyncio.timeout(call.policy.timeout_seconds) as timeout:
                     ending = await await_ending(function)
                 if timeout.expired():  # A loop's timer can fire slightly early.
                     call.body.deadline = -math.inf
                 for inner in self._calls.end_body(call):
                     await asyncio.shield(asyncio.wrap_future(inner.ended))
+                if call.body.is_timed_out:  # Cancelling `asyncio.to_thread` leaves its function running.
+                    await asyncio.gather(*map(asyncio.wrap_future, thread_calls.copy()), return_exceptions=True)
             if (error := self._calls.record(call, ending)) is not None:
                 for _ in range(REACTION_ITERATIONS):  # Sibling tasks may not have called their steps yet.
                     await asyncio.sleep(0)

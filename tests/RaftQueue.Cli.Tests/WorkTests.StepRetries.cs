@@ -1,3 +1,4 @@
+using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftQueue.Client;
@@ -22,6 +23,35 @@ public sealed partial class WorkTests
             string edited = plan.State.ToJson().Text;
             Assert.True(JsonNode.DeepEquals(each["edited"] ?? each["state"], JsonNode.Parse(edited)), edited);
         });
+    }
+
+    [Fact]
+    public async Task ADeadLetterIsRetriedFromAStepAfterItHasDiedInItsOwnQueue()
+    {
+        await EnqueueDyingAsync("lettered");
+        await SetAsync("letters");
+        const string State = """{"failures":{"ship":{"type":"E","message":"m","continued":true}},"after":{"step:unlock":1}}""";
+        await WorkAsync("lettered", $"save '{State}'; exit 1");
+        Assert.Matches("move the job back", (await cluster.CommandAsync(await RetryAsync("letters", "ready"))).Error);
+
+        await SetAsync(null);
+        await cluster.CommandAsync("jobs", "move", "letters", "--to", "lettered");
+        await WorkAsync("lettered", "exit 1");
+        JsonElement retried = await cluster.JsonAsync(await RetryAsync("lettered", "dead"));
+        Assert.Equal("{}", retried.GetProperty("resumeState").GetRawText());
+
+        async Task SetAsync(string? deadLetterQueue)
+        {
+            using var http = new HttpClient { BaseAddress = cluster.Http(1) };
+            using HttpResponseMessage response = await http.PatchAsJsonAsync("v1/queues/lettered", new { deadLetterQueue });
+            response.EnsureSuccessStatusCode();
+        }
+
+        async Task<string[]> RetryAsync(string queue, string state)
+        {
+            JsonElement job = await cluster.JsonAsync("jobs", queue, "--state", state);
+            return ["job", "retry", job.GetProperty("id").GetString()!, "--from-step", "ship"];
+        }
     }
 
     [Fact]

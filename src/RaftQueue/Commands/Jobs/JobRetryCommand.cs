@@ -41,6 +41,14 @@ internal static class JobRetryCommand
     {
         if (job.MovedTo is { } moved)
             return Reject($"It was moved, and is now job {moved.Id}.");
+        if (job is { IsFinished: false, Origin: { } origin })
+        {
+            return Reject(
+                $"It was moved here from {origin.Queue}, and must be dead. If it is a dead letter, remove the dead letter queue "
+                    + $"of {origin.Queue} and move the job back. It then dies there with its stored error, and can be retried."
+            );
+        }
+
         if (job.State != JobState.Dead)
             return Reject($"It must be dead, but its state is {JobCommand.StateName(job.State)}.");
         if (job.PayloadHidden)

@@ -46,7 +46,7 @@ class PendingStepTests(StepCase):
 
             async def handle(job, suspend=suspend):
                 event_id = await job.create_external_async("event")
-                await self.beat(job, OSError())
+                await self.beat(job, *[OSError()] * 99)  # The retries of the earlier cases' jobs use up errors too.
                 return suspend(job, event_id)
 
             job_id = await self.begin(handle)

@@ -20,6 +20,12 @@ internal sealed class LeaderClock(IClock clock, bool trustsWallClock = false)
     /// </summary>
     private const long StepMicroseconds = 2_000_000;
 
+    /// <summary>
+    /// The shortest suspension that is detected. Even one that is too short for a step adds to an earlier lag, and a false alarm
+    /// costs only a round trip.
+    /// </summary>
+    private const long SleepMicroseconds = 250_000;
+
     private readonly Dictionary<NodeId, Sample> _samples = [];
     private readonly List<long> _offsets = [];
     private long _offsetMicroseconds;
@@ -61,7 +67,7 @@ internal sealed class LeaderClock(IClock clock, bool trustsWallClock = false)
     public void DetectSleep()
     {
         long own = OwnOffset(clock.MonotonicMicroseconds);
-        MayHaveSlept |= !trustsWallClock && own - _ownOffset > StepMicroseconds;
+        MayHaveSlept |= !trustsWallClock && own - _ownOffset > SleepMicroseconds;
         _ownOffset = own;
     }
 

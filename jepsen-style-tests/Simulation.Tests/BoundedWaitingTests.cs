@@ -15,6 +15,7 @@ public sealed class BoundedWaitingTests
     [InlineData(98173731079310)] // A queue that gets no offer, because every permit is reserved for another queue's job.
     [InlineData(115000668462966)] // A reserved permit that was lent while the job's other permit was being fetched.
     [InlineData(227209019029169)] // A backlog of a higher priority that reserves and uses every permit of a slow rate.
+    [InlineData(218596504827325)] // A queue whose last offer was made under the previous leader.
     public void NoJobStarves(ulong replay) => Assert.Null(WaitingProperty.FindFailure(replay));
 
     [Fact]

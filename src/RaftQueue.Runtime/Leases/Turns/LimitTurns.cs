@@ -25,6 +25,8 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
 
     public bool HasLongTurns => _reserved.HasLongTurns;
 
+    private bool IsInUse => _byQueue.Count + _byLimit.Count > 0;
+
     public void Clear()
     {
         _byLimit.Clear();
@@ -104,9 +106,9 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
         // A home shard has had no permit for this request, so an offer will follow.
         if (served is null && waiter is { PermitDeadlineMicroseconds: not null, InFlightQueue: { } denied })
             _byQueue.TryAdd(denied.Name, new Contender(denied.Name, nowMs));
-        for (int i = 0; _byQueue.Count > 0 && i < waiter.QueueNodes.Length; i++)
+        for (int i = 0; IsInUse && i < waiter.QueueNodes.Length; i++)
         {
-            if (_byQueue.TryGetValue(waiter.QueueAt(i).Name, out Contender? contender))
+            if (ContenderOf(waiter.QueueAt(i).Name, nowMs) is { } contender)
                 Polled(waiter, waiter.QueueAt(i), contender, isIdle: served is null, nowMs);
             if (waiter.QueueAt(i) == served)
                 return;
@@ -118,15 +120,15 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
     /// </summary>
     public long? Renew(long nowMs)
     {
-        if (_byQueue.Count == 0)
+        if (!IsInUse)
             return null;
         if (nowMs - _renewedAtMs < RenewAfterMs)
             return _renewedAtMs + RenewAfterMs - nowMs;
         _renewedAtMs = nowMs;
         _reserved.RenewLongTurns(nowMs);
-        foreach ((byte[] name, Contender contender) in _byQueue)
+        foreach ((byte[] name, WaitingQueue queue) in waiting)
         {
-            if (waiting.TryGetValue(name, out WaitingQueue? queue))
+            if (ContenderOf(name, nowMs) is { } contender)
                 Polled(
                     queue.FirstOrDefault(each => each.QueueAt(0) == queue) ?? queue.First!.Value,
                     queue,
@@ -137,6 +139,17 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
         }
 
         return RenewAfterMs;
+    }
+
+    /// <summary>
+    /// A queue that a limit holds back competes even without an offer, which may have been made under another leader, or may be
+    /// prevented by reservations.
+    /// </summary>
+    private Contender? ContenderOf(byte[] queue, long nowMs)
+    {
+        if (!_byQueue.TryGetValue(queue, out Contender? contender) && apply.Store.Permits.HoldsOf(queue).Any())
+            _byQueue.Add(queue, contender = new Contender(queue, nowMs));
+        return contender;
     }
 
     private void Apply(PermitEvent change, long nowMs)

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 var builder = Host.CreateApplicationBuilder(args);
 builder.Services.AddRaftQueue("http://127.0.0.1:8001", "http://127.0.0.1:8002", "http://127.0.0.1:8003");

@@ -4,6 +4,7 @@
 //   dotnet run -c Release -- [USERS]    (set RAFTQUEUE_SERVER unless `raftqueue dev` is running)
 using System.Globalization;
 using RaftQueue.Client;
+using RaftQueue.Client.Workers;
 
 int users = args.Length > 0 ? int.Parse(args[0], CultureInfo.InvariantCulture) : 100_000;
 string servers = Environment.GetEnvironmentVariable("RAFTQUEUE_SERVER") ?? "http://127.0.0.1:8001";

@@ -20,6 +20,6 @@ public sealed class EnqueueContext
     /// </summary>
     public IReadOnlyList<EnqueuedJob>? Enqueued { get; internal set; }
 
-    /// <summary>Sets a header on every job. Handlers can read it from <see cref="Job.Headers"/>.</summary>
+    /// <summary>Sets a header on every job. Handlers can read it from <see cref="JobInfo.Headers"/>.</summary>
     public void SetHeader(string name, string value) => Jobs = [.. Jobs.Select(job => job.WithHeader(name, value))];
 }

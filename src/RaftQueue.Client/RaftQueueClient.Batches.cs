@@ -45,7 +45,7 @@ public sealed partial class RaftQueueClient
 
     /// <summary>
     /// Enqueues up to 10,000 jobs and a continuation job that starts when all of them have succeeded. The continuation can read
-    /// their results from <see cref="Job.Dependencies"/>.
+    /// their results from <see cref="JobInfo.Dependencies"/>.
     /// </summary>
     /// <remarks>
     /// <para>The call is atomic if there are fewer than 1,000 jobs, their total size is at most 7 MiB, and the continuation uses

@@ -12,7 +12,7 @@ public sealed partial class RaftQueueClient
     /// If false, the payload, headers, result and attempts are omitted, so the server does not need to read them.
     /// </param>
     /// <param name="cancellationToken">Cancels the enumeration.</param>
-    public IAsyncEnumerable<Job> ListJobsAsync(
+    public IAsyncEnumerable<JobInfo> ListJobsAsync(
         JobFilter? filter = null,
         bool newestFirst = false,
         bool includeContent = true,

@@ -93,7 +93,7 @@ public sealed partial class RaftQueueClient : IDisposable
     /// <exception cref="OperationCanceledException">
     /// The call was cancelled. If granted jobs may not have been released, the inner exception gives the reason.
     /// </exception>
-    public async Task<IReadOnlyList<Job>> LeaseAsync(LeaseRequest request, CancellationToken cancellationToken = default) =>
+    public async Task<IReadOnlyList<JobInfo>> LeaseAsync(LeaseRequest request, CancellationToken cancellationToken = default) =>
         (await FinishAndLeaseAsync(request, NewLeaseKey(request), isRepeat: false, cancellationToken).ConfigureAwait(false)).Jobs;
 
     /// <summary>
@@ -144,28 +144,28 @@ public sealed partial class RaftQueueClient : IDisposable
     internal string? NewLeaseKey(LeaseRequest request) =>
         request.Queues.Count == 1 || !_leasesFromSeveralShards ? NewKey() : null;
 
-    /// <summary>Returns a job, or null if it does not exist. To detect a failure, use <see cref="Job.HasFailed"/>.</summary>
+    /// <summary>Returns a job, or null if it does not exist. To detect a failure, use <see cref="JobInfo.HasFailed"/>.</summary>
     /// <param name="id">The job id.</param>
     /// <param name="wait">How long the server waits for the job to finish before it responds.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    public Task<Job?> GetJobAsync(string id, TimeSpan wait = default, CancellationToken cancellationToken = default)
+    public Task<JobInfo?> GetJobAsync(string id, TimeSpan wait = default, CancellationToken cancellationToken = default)
     {
         string path = JobPath(id) + (wait > TimeSpan.Zero ? $"?waitMs={MillisecondsConverter.ToMilliseconds(wait)}" : "");
         return FindAsync(
             new ApiRequest(HttpMethod.Get, path) { Wait = wait },
             "job_not_found",
-            ClientJson.Default.Job,
+            ClientJson.Default.JobInfo,
             cancellationToken
         );
     }
 
     /// <summary>
     /// Cancels a job and returns it, or returns null if it does not exist. The job becomes <see cref="JobState.Cancelled"/>
-    /// immediately, unless it is running: then it stays <see cref="JobState.Leased"/> with <see cref="Job.CancelRequested"/> set.
+    /// immediately, unless it is running: then it stays <see cref="JobState.Leased"/> with <see cref="JobInfo.CancelRequested"/> set.
     /// </summary>
     /// <exception cref="RaftQueueException">The job has already succeeded or is dead (<c>wrong_state</c>).</exception>
-    public Task<Job?> CancelAsync(string id, CancellationToken cancellationToken = default) =>
-        FindAsync(new ApiRequest(HttpMethod.Delete, JobPath(id)), "job_not_found", ClientJson.Default.Job, cancellationToken);
+    public Task<JobInfo?> CancelAsync(string id, CancellationToken cancellationToken = default) =>
+        FindAsync(new ApiRequest(HttpMethod.Delete, JobPath(id)), "job_not_found", ClientJson.Default.JobInfo, cancellationToken);
 
     /// <summary>
     /// Cancels a job immediately, even if it is running, and returns it, or returns null if it does not exist. The job's permits,
@@ -174,24 +174,24 @@ public sealed partial class RaftQueueClient : IDisposable
     /// <exception cref="RaftQueueException">
     /// The job has already succeeded or is dead (<c>wrong_state</c>).
     /// </exception>
-    public Task<Job?> ForceCancelAsync(string id, CancellationToken cancellationToken = default) =>
+    public Task<JobInfo?> ForceCancelAsync(string id, CancellationToken cancellationToken = default) =>
         FindAsync(
             new ApiRequest(HttpMethod.Delete, $"{JobPath(id)}?force=true"),
             "job_not_found",
-            ClientJson.Default.Job,
+            ClientJson.Default.JobInfo,
             cancellationToken
         );
 
     /// <summary>Updates a job. Returns the updated job, or null if it does not exist.</summary>
     /// <param name="id">The job id.</param>
     /// <param name="change">The values to change.</param>
-    /// <param name="ifVersion">If set, the job is only updated if its <see cref="Job.Version"/> has this value.</param>
+    /// <param name="ifVersion">If set, the job is only updated if its <see cref="JobInfo.Version"/> has this value.</param>
     /// <param name="cancellationToken">Cancels the wait. The request may still complete.</param>
     /// <exception cref="RaftQueueException">
     /// The job is leased, or a due time was given for a finished job (<c>wrong_state</c>); or the job has a different version
     /// (<c>version_mismatch</c>).
     /// </exception>
-    public Task<Job?> ChangeAsync(
+    public Task<JobInfo?> ChangeAsync(
         string id,
         JobChange change,
         long? ifVersion = null,
@@ -203,7 +203,7 @@ public sealed partial class RaftQueueClient : IDisposable
             Method = HttpMethod.Patch,
             IfVersion = ifVersion,
         };
-        return FindAsync(request, "job_not_found", ClientJson.Default.Job, cancellationToken);
+        return FindAsync(request, "job_not_found", ClientJson.Default.JobInfo, cancellationToken);
     }
 
     /// <summary>
@@ -212,29 +212,29 @@ public sealed partial class RaftQueueClient : IDisposable
     /// <exception cref="RaftQueueException">
     /// The job is not finished (<c>wrong_state</c>), or another job now holds its unique key (<c>unique_conflict</c>).
     /// </exception>
-    public Task<Job?> RetryAsync(string id, CancellationToken cancellationToken = default) =>
+    public Task<JobInfo?> RetryAsync(string id, CancellationToken cancellationToken = default) =>
         FindAsync(
             new ApiRequest(HttpMethod.Post, JobPath(id) + "/retry") { IdempotencyKey = NewKey() },
             "job_not_found",
-            ClientJson.Default.Job,
+            ClientJson.Default.JobInfo,
             cancellationToken
         );
 
     /// <summary>Retries a job without waiting for cancelled dependencies, if it runs after their failure.</summary>
-    internal Task<Job?> ForceRetryAsync(string id) => SendRetryAsync(id, new RetryRequest(Force: true), ifVersion: null);
+    internal Task<JobInfo?> ForceRetryAsync(string id) => SendRetryAsync(id, new RetryRequest(Force: true), ifVersion: null);
 
     /// <summary>Retries a job with another resume state, unless it has changed since it was read.</summary>
-    internal Task<Job?> RetryWithStateAsync(Job job, JsonText state) =>
+    internal Task<JobInfo?> RetryWithStateAsync(JobInfo job, JsonText state) =>
         SendRetryAsync(job.Id, new RetryRequest(Force: false, state), job.Version);
 
-    private Task<Job?> SendRetryAsync(string id, RetryRequest body, long? ifVersion) =>
+    private Task<JobInfo?> SendRetryAsync(string id, RetryRequest body, long? ifVersion) =>
         FindAsync(
             Post(JobPath(id) + "/retry", body, ClientJson.Default.RetryRequest, NewKey()) with
             {
                 IfVersion = ifVersion,
             },
             "job_not_found",
-            ClientJson.Default.Job,
+            ClientJson.Default.JobInfo,
             CancellationToken.None
         );
 
@@ -425,13 +425,13 @@ public sealed partial class RaftQueueClient : IDisposable
     /// </summary>
     private async Task<LeaseReply> NackUnreadableJobsAsync(UnreadLeaseReply reply)
     {
-        var jobs = new List<Job>();
+        var jobs = new List<JobInfo>();
         var unreadable = new List<Nack>();
         foreach (JsonElement job in reply.Jobs)
         {
             try
             {
-                jobs.Add(job.Deserialize(ClientJson.Default.Job)!);
+                jobs.Add(job.Deserialize(ClientJson.Default.JobInfo)!);
             }
             catch (JsonException exception)
             {
@@ -466,7 +466,7 @@ public sealed partial class RaftQueueClient : IDisposable
         using var timeout = new CancellationTokenSource(ReleaseTimeout);
         try
         {
-            IReadOnlyList<Job> jobs = (
+            IReadOnlyList<JobInfo> jobs = (
                 await SendLeaseRequestAsync(
                         ApiRequest.ForLease(request with { Wait = TimeSpan.Zero }, key),
                         request.Finish,

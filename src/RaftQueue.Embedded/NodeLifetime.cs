@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using RaftQueue.Extensions.Hosting;
+using RaftQueue.Client;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Storage;

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using RaftQueue.Client;
 using RaftQueue.Embedded;
 using RaftQueue.Extensions.Hosting;
 using RaftQueue.Server.Hosting;

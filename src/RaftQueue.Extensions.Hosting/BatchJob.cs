@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Extensions.Hosting;
+namespace RaftQueue.Client;
 
 /// <summary>One of the jobs that an <see cref="IBatchJobHandler{TJob}"/> receives.</summary>
 public sealed class BatchJob<TJob>

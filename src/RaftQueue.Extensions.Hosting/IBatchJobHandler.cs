@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Extensions.Hosting;
+namespace RaftQueue.Client;
 
 /// <summary>
 /// Handles several jobs whose payload is a <typeparamref name="TJob"/> in one call. A new instance is resolved for each call in

@@ -6,7 +6,7 @@ namespace RaftQueue.Extensions.Hosting;
 internal interface IFrameworkWorker
 {
     /// <summary>Returns whether the job is in one of the worker's queues, and is one that the worker can run.</summary>
-    bool Accepts(Job job);
+    bool Accepts(JobInfo job);
 
     Task<JobOutcome> HandleAsync(RunningJob running, CancellationToken cancellationToken);
 }

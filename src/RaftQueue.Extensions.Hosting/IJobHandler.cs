@@ -1,4 +1,4 @@
-namespace RaftQueue.Extensions.Hosting;
+namespace RaftQueue.Client;
 
 /// <summary>
 /// Handles jobs whose payload is a <typeparamref name="TJob"/>. A new instance is resolved for each job in its own dependency

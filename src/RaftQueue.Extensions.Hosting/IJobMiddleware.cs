@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Extensions.Hosting;
+namespace RaftQueue.Client;
 
 /// <summary>
 /// Middleware that wraps every enqueue and every job handler in the application. Register it with

@@ -1,7 +1,6 @@
 using System.Text.Json.Serialization.Metadata;
-using RaftQueue.Client;
 
-namespace RaftQueue.Extensions.Hosting;
+namespace RaftQueue.Client;
 
 public sealed partial class JobContext
 {

@@ -2,9 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using RaftQueue.Client;
 
-namespace RaftQueue.Extensions.Hosting;
+namespace RaftQueue.Client;
 
 /// <summary>The context that a handler receives for one attempt of a job.</summary>
 public sealed partial class JobContext
@@ -29,7 +28,7 @@ public sealed partial class JobContext
     public RaftQueueClient Client => field ??= ClientRegistry.Resolve(Services, _clientName);
 
     /// <summary>Gets the full job, including its id, tags, headers and previous attempts.</summary>
-    public Job Job => _run.Job;
+    public JobInfo Job => _run.Job;
 
     internal RunningJob RunningJob => _run;
 
@@ -54,7 +53,7 @@ public sealed partial class JobContext
 
     /// <summary>
     /// Returns the results of the job's dependencies in the order of <see cref="NewJob.DependsOn"/>. The result is null for a
-    /// dependency that failed or has no result, so read numbers as <c>int?</c>. <see cref="Job.Dependencies"/> has the state of
+    /// dependency that failed or has no result, so read numbers as <c>int?</c>. <see cref="JobInfo.Dependencies"/> has the state of
     /// each.
     /// </summary>
     /// <exception cref="JsonException">

@@ -33,7 +33,7 @@ internal sealed class JobHandlers
 
     /// <summary>A job handler that was registered with <c>AddJobHandler</c>.</summary>
     /// <param name="Types">
-    /// The <see cref="Job.Type"/> values that the handler accepts. Empty if the payload type has no job type name.
+    /// The <see cref="JobInfo.Type"/> values that the handler accepts. Empty if the payload type has no job type name.
     /// </param>
     /// <param name="Configure">Customizes the options of the queue's worker.</param>
     /// <param name="HandleAsync">Resolves the handler from the job's scope and runs it.</param>

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using RaftQueue.Client;
 
 namespace RaftQueue.Extensions.Hosting;
 

@@ -79,7 +79,7 @@ internal sealed class QueueWorker(
         return await JobHandlers.HandleAsync(handler, services, running, cancellationToken).ConfigureAwait(false);
     }
 
-    private JobOutcome ReleaseUnhandled(Job job)
+    private JobOutcome ReleaseUnhandled(JobInfo job)
     {
         string kind = job.Type is null ? "without a type" : $"of type {job.Type}";
         if (_unknownTypes.TryAdd(job.Type ?? "", true))
@@ -115,7 +115,7 @@ internal sealed class QueueWorker(
 
     private void LogFinished(RunningJob running, JobOutcome outcome, LeaseResult result)
     {
-        Job job = running.Job;
+        JobInfo job = running.Job;
         var failure = outcome as JobOutcome.Failure;
         Exception? exception = failure?.Exception;
         if (result.Status != LeaseStatus.Ok)

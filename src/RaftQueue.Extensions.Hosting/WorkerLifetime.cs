@@ -27,7 +27,7 @@ internal sealed class WorkerLifetime(IHostApplicationLifetime application) : IDi
 
     public static void LogAbandonedJobs(ILogger logger, RaftQueueClient client, string[] queues)
     {
-        foreach (Job job in ActiveHandlers.JobsOf(client).Where(job => queues.Contains(job.Queue, StringComparer.Ordinal)))
+        foreach (JobInfo job in ActiveHandlers.JobsOf(client).Where(job => queues.Contains(job.Queue, StringComparer.Ordinal)))
             logger.LogWarning("Job {Queue}/{JobId} is abandoned, because its handler outlasted the shutdown", job.Queue, job.Id);
     }
 

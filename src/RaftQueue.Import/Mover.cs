@@ -1,5 +1,7 @@
 using System.Globalization;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
+using RaftQueue.Client.Models;
 using RaftQueue.Import.Sources;
 using StackExchange.Redis;
 

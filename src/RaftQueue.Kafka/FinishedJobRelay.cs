@@ -1,6 +1,8 @@
 using System.Text.Json;
 using System.Threading.Channels;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
+using RaftQueue.Client.Models;
 using RaftQueue.Commands;
 using RaftQueue.Output;
 

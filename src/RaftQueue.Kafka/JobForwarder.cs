@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Confluent.Kafka;
 using RaftQueue.Client;
+using RaftQueue.Client.Workers;
 using RaftQueue.Output;
 
 namespace RaftQueue.Kafka;
@@ -70,7 +71,7 @@ internal sealed class JobForwarder : IDisposable
         throw new KafkaException(failure);
     }
 
-    private static Message<string?, byte[]?> RecordOf(Job job)
+    private static Message<string?, byte[]?> RecordOf(JobInfo job)
     {
         // The forwarder's headers come last, because consumers read the last header of a name.
         var headers = new Headers();
@@ -131,7 +132,7 @@ internal sealed class JobForwarder : IDisposable
         }
     }
 
-    private async Task<JobOutcome> ForwardAsync(Job job, TopicPartitions partitions, CancellationToken cancellationToken)
+    private async Task<JobOutcome> ForwardAsync(JobInfo job, TopicPartitions partitions, CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -163,7 +164,7 @@ internal sealed class JobForwarder : IDisposable
         return JobOutcome.Done();
     }
 
-    private async Task<JobOutcome> OnRejectedAsync(Job job, string topic, Error error)
+    private async Task<JobOutcome> OnRejectedAsync(JobInfo job, string topic, Error error)
     {
         var rejection = new Error(error.Code, $"Kafka rejected the record: {error.Reason}");
         if (!ConcernsOneRecord(error))
@@ -179,7 +180,7 @@ internal sealed class JobForwarder : IDisposable
     }
 
     /// <summary>Frees the job's slot in the worker. The job stays first in its group.</summary>
-    private JobOutcome Postpone(Job job, string topic, Error error)
+    private JobOutcome Postpone(JobInfo job, string topic, Error error)
     {
         if (_drains)
             _undelivered[job.Id] = new Error(error.Code, $"topic {topic}, job {job.Id}: {error.Reason}");

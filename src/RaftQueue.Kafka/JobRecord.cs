@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using RaftQueue.Client;
+using RaftQueue.Client.Models;
 using RaftQueue.Commands;
 
 namespace RaftQueue.Kafka;

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using RaftQueue.Client;
 using RaftQueue.Extensions.Hosting;
 using RaftQueue.Outbox;
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing;
@@ -58,13 +59,13 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
     /// Gets the current state of all jobs, in enqueue order. Finished jobs are kept, unless the job or its queue sets a retention
     /// period. They show no progress here, like a short-running job in a real cluster.
     /// </summary>
-    public IReadOnlyList<Job> Jobs =>
+    public IReadOnlyList<JobInfo> Jobs =>
         ToList(
             Client
                 .ListJobsAsync(includeContent: false)
                 // A listing omits the dependencies.
-                .Select((Job job, CancellationToken token) => new ValueTask<Job?>(Client.GetJobAsync(job.Id, default, token)))
-                .OfType<Job>()
+                .Select((JobInfo job, CancellationToken token) => new ValueTask<JobInfo?>(Client.GetJobAsync(job.Id, default, token)))
+                .OfType<JobInfo>()
                 .Select(job => job.IsFinished ? job with { Progress = null } : job)
         );
 
@@ -120,7 +121,7 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
         }
     }
 
-    private static bool HasType(Job job, Type type) =>
+    private static bool HasType(JobInfo job, Type type) =>
         job.Type is null || job.Type == JobTypes.NameOf(type) || JobTypes.DerivedTypesOf(type).ContainsKey(job.Type);
 
     // Reads on the thread pool, because the caller's synchronization context is blocked.

@@ -1,5 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
+using RaftQueue.Client.Leases;
+using RaftQueue.Client.Workers;
 using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing;
@@ -78,7 +81,7 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
         return true;
     }
 
-    private JobHandler? FindHandler(JobHandlers? handlers, Job job)
+    private JobHandler? FindHandler(JobHandlers? handlers, JobInfo job)
     {
         if (services.GetServices<IFrameworkWorker>().FirstOrDefault(worker => worker.Accepts(job)) is { } framework)
             return framework.HandleAsync;

@@ -3,6 +3,9 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
+using RaftQueue.Client.Leases;
+using RaftQueue.Client.Models;
 
 namespace RaftQueue.Cli.Tests;
 
@@ -369,7 +372,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         );
         string held = (await cluster.CommandAsync("enqueue", "payouts", "2")).Ok();
         using var client = new RaftQueueClient(cluster.Http(1));
-        Job job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["charges"])));
+        JobInfo job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["charges"])));
         Assert.Equal(["provider", "anything"], job.Limits);
         Assert.Matches("provider +concurrency 1, 100/s +1(\n|$)", (await cluster.CommandAsync("limits")).Ok());
         Assert.Empty(await client.LeaseAsync(new LeaseRequest(["payouts"])));
@@ -412,8 +415,8 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         foreach (string queue in new[] { "stuck", "healthy" })
             (await cluster.CommandAsync("enqueue", queue, "1", "--limit", "gateway")).Ok();
         (await cluster.CommandAsync("enqueue", "stuck", "2")).Ok();
-        IReadOnlyList<Job> stuck = await client.LeaseAsync(new LeaseRequest(["stuck"]) { MaxJobs = 2 });
-        Job healthy = Assert.Single(await client.LeaseAsync(new LeaseRequest(["healthy"])));
+        IReadOnlyList<JobInfo> stuck = await client.LeaseAsync(new LeaseRequest(["stuck"]) { MaxJobs = 2 });
+        JobInfo healthy = Assert.Single(await client.LeaseAsync(new LeaseRequest(["healthy"])));
 
         Assert.Equal(2, (await cluster.CommandAsync("limits", "cancel-holders", "")).Code);
         Assert.Equal(
@@ -430,7 +433,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         using var client = new RaftQueueClient(cluster.Http(1));
         foreach (string payload in new[] { "1", "2", "3" })
             (await cluster.CommandAsync("enqueue", "flaky", payload)).Ok();
-        Job job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["flaky"])));
+        JobInfo job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["flaky"])));
         await client.NackAsync(new Nack(job.Lease!.Token!) { Delay = TimeSpan.FromHours(1) });
         (await cluster.CommandAsync("enqueue", "flaky", "4", "--delay", "1h")).Ok();
 
@@ -441,10 +444,10 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
             (await cluster.JsonAsync("jobs", "flaky", "--newest", "--limit", "1")).GetProperty("payload").GetRawText()
         );
         List<string> payloads = [];
-        await foreach (Job listed in client.ListJobsAsync(new JobFilter { Queue = "flaky", Retrying = false }, newestFirst: true))
+        await foreach (JobInfo listed in client.ListJobsAsync(new JobFilter { Queue = "flaky", Retrying = false }, newestFirst: true))
             payloads.Add(listed.Payload!.Value.Text);
         Assert.Equal(["4", "3", "2"], payloads);
-        await foreach (Job listed in client.ListJobsAsync(new JobFilter { Queue = "flaky" }, includeContent: false))
+        await foreach (JobInfo listed in client.ListJobsAsync(new JobFilter { Queue = "flaky" }, includeContent: false))
             Assert.Equal((null, "flaky"), (listed.Payload?.Text, listed.Queue));
         Assert.Equal("0 jobs", (await cluster.CommandAsync("jobs", "cancel", "flaky", "--payload-contains", "absent")).Ok());
         Assert.Equal("0 jobs", (await cluster.CommandAsync("jobs", "cancel", "flaky", "--error-contains", "absent")).Ok());

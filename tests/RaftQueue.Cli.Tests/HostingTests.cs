@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Cli.Tests;
 
@@ -71,7 +70,7 @@ public sealed class HostingTests(SteadyCluster cluster)
             await client.EnqueueAsync("objects", new Invoice(12.50m)),
             await client.EnqueueAsync("objects", new Mail("noname")),
         ];
-        Job?[] done = await Task.WhenAll(jobs.Select(job => client.GetJobAsync(job.Id, TimeSpan.FromSeconds(60))));
+        JobInfo?[] done = await Task.WhenAll(jobs.Select(job => client.GetJobAsync(job.Id, TimeSpan.FromSeconds(60))));
         Assert.Equal([JobState.Succeeded, JobState.Succeeded, JobState.Succeeded, JobState.Dead], done.Select(job => job!.State));
         Assert.Equal("""{"paid":12.50}""", done[2]!.Result!.Value.Text);
         Assert.Equal("no such address", done[3]!.Error);
@@ -91,7 +90,7 @@ public sealed class HostingTests(SteadyCluster cluster)
         await host.Services.GetRequiredService<Seen>().Started.Task.WaitAsync(Run.DefaultTimeout);
         await host.StopAsync();
         using var after = new RaftQueueClient(cluster.Http(2));
-        Job? found = await after.GetJobAsync(job.Id);
+        JobInfo? found = await after.GetJobAsync(job.Id);
         Assert.Equal((JobState.Ready, 0), (found!.State, found.Attempt));
     }
 

@@ -1,5 +1,8 @@
 using System.Collections.Concurrent;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
+using RaftQueue.Client.Leases;
+using RaftQueue.Client.Workers;
 
 namespace RaftQueue.Cli.Tests;
 
@@ -48,7 +51,7 @@ public sealed class LeaderFailureTests : IAsyncLifetime
         }
 
         Assert.NotEqual(_leader, await _cluster.LeaderAsync());
-        List<Job> jobs = await client.ListJobsAsync(new JobFilter { Queue = Queue }).ToListAsync();
+        List<JobInfo> jobs = await client.ListJobsAsync(new JobFilter { Queue = Queue }).ToListAsync();
         Assert.Equal(
             Enumerable.Range(0, Jobs).Select(number => (number, (int?)(number * number))),
             jobs.Select(job => (NumberOf(job), job.Result?.To<int>())).Order()
@@ -57,7 +60,7 @@ public sealed class LeaderFailureTests : IAsyncLifetime
         Assert.Equal(jobs.Select(job => job.Id).Order(), _acknowledged.Order());
     }
 
-    private static int NumberOf(Job job) => job.Payload!.Value.To<int>();
+    private static int NumberOf(JobInfo job) => job.Payload!.Value.To<int>();
 
     /// <summary>The handler kills the leader itself, so that this happens under load on a machine of any speed.</summary>
     private Task<JobOutcome> SquareAsync(RunningJob running, CancellationToken cancellationToken)

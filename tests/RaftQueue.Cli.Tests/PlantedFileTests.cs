@@ -73,7 +73,7 @@ public sealed class PlantedFileTests : IDisposable
 
         string Attempt(int fence)
         {
-            Job job = System.Text.Json.JsonSerializer.Deserialize<Job>(
+            JobInfo job = System.Text.Json.JsonSerializer.Deserialize<JobInfo>(
                 $$$"""{"id":"j","queue":"q","lease":{"token":"t","fence":{{{fence}}}}}""",
                 System.Text.Json.JsonSerializerOptions.Web
             )!;

@@ -2,6 +2,8 @@ using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
+using RaftQueue.Client.Workers;
 
 namespace RaftQueue.Cli.Tests;
 
@@ -106,7 +108,7 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
             run.Then(client.ReadPayload<int>(run.Job) == 3 ? "payroll" : "flow-out", new NewJob());
             return Task.FromResult(JobOutcome.Done());
         }).RunAsync(CancellationToken.None).WaitAsync(Run.DefaultTimeout);
-        Job failed = await _admin
+        JobInfo failed = await _admin
             .ListJobsAsync(new JobFilter { Queue = "flow-in" })
             .SingleAsync(job => job.State != JobState.Succeeded);
         Assert.Equal("3", failed.Payload?.Text);

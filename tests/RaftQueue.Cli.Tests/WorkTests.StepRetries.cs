@@ -16,7 +16,7 @@ public sealed partial class WorkTests
         Assert.All(JsonNode.Parse(cases)!.AsArray(), each =>
         {
             string json = $$"""{"id":"1","queue":"q","state":"dead","resumeState":{{each!["state"]}} }""";
-            Job job = JsonSerializer.Deserialize(json, ClientJson.Default.Job)!;
+            JobInfo job = JsonSerializer.Deserialize(json, ClientJson.Default.JobInfo)!;
             StepRetryPlan plan = StepRetryPlan.Of(ResumeDocument.Of(job)!, "ship");
             Assert.Equal((string?)each["rejection"], plan.Rejection);
             Assert.Equal(each["finished"].Deserialize<string[]>() ?? [], plan.Finished);
@@ -62,7 +62,7 @@ public sealed partial class WorkTests
         Assert.Matches("must be dead", (await cluster.CommandAsync(retry)).Error);
         await WorkAsync("from-step", """save '{"failures":{"ship":{"type":"E","message":"m"}}}'; exit 1""");
         Assert.Matches("requires --from-step", (await cluster.CommandAsync("job", "retry", id, "--force")).Error);
-        Job stale = (await cluster.JsonAsync("job", id)).Deserialize(ClientJson.Default.Job)!;
+        JobInfo stale = (await cluster.JsonAsync("job", id)).Deserialize(ClientJson.Default.JobInfo)!;
         Assert.Equal("{}", (await cluster.JsonAsync(retry)).GetProperty("resumeState").GetRawText());
 
         await WorkAsync("from-step", """save '{"failures":{"ship":{"type":"E","message":"m"}},"newer":{"a":1}}'; exit 1""");

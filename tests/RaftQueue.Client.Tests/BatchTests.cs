@@ -119,7 +119,7 @@ public sealed class BatchTests
             """{"id":"a","queue":"q","state":"blocked","dependencies":[{"id":"b","open":true},{"id":"c","result":{"n":1.0}}],"dependents":["d"]}""";
         var servers = new FakeServers(_ => FakeServers.Json(200, Shown));
         using RaftQueueClient client = servers.Client();
-        Job job = (await client.GetJobAsync("a"))!;
+        JobInfo job = (await client.GetJobAsync("a"))!;
         Assert.Equal(
             [new JobDependency("b") { IsPending = true }, new JobDependency("c", new JsonText("""{"n":1.0}"""))],
             job.Dependencies

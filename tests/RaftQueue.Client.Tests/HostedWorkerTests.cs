@@ -201,7 +201,7 @@ public sealed class HostedWorkerTests
         Assert.Equal(
             TimeSpan.FromSeconds(delaySeconds),
             UnknownJobs.GetReleaseDelay(
-                new Job
+                new JobInfo
                 {
                     Id = "1",
                     Queue = "q",

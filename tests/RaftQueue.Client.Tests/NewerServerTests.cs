@@ -16,7 +16,7 @@ public sealed class NewerServerTests
     [Fact]
     public void EveryEnumReadsAnUnknownValue()
     {
-        Type[] enums = [.. typeof(Job).Assembly.GetExportedTypes().Where(type => type.IsEnum)];
+        Type[] enums = [.. typeof(JobInfo).Assembly.GetExportedTypes().Where(type => type.IsEnum)];
         Assert.Contains(typeof(JobState), enums);
         foreach (Type type in enums)
             Assert.Equal(Enum.ToObject(type, 0), JsonSerializer.Deserialize("\"later\"", type, ClientJson.Default));
@@ -26,7 +26,7 @@ public sealed class NewerServerTests
     public async Task AJobKeepsItsUnknownReasonAndOutcome()
     {
         using RaftQueueClient client = new FakeServers(_ => FakeServers.Json(200, NewerJob)).Client();
-        Job job = (await client.GetJobAsync("j"))!;
+        JobInfo job = (await client.GetJobAsync("j"))!;
         Assert.Equal((JobState.Unknown, "later", "later"), (job.State, job.Reason, job.Attempts[0].Outcome));
     }
 

@@ -78,7 +78,7 @@ public sealed class ReplyReaderTests
     [Fact]
     public void UsualJobsShareTheNameOfTheirQueue()
     {
-        IReadOnlyList<Job> jobs = ReplyReader
+        IReadOnlyList<JobInfo> jobs = ReplyReader
             .Leased(Utf8($$"""{"jobs":[{{JobOf("mail", Usual)}},{{JobOf("mail", Usual)}}]}"""))
             .Jobs;
         Assert.Same(jobs[0].Queue, jobs[1].Queue);
@@ -144,10 +144,10 @@ public sealed class ReplyReaderTests
     private static void AssertSame(params string[] jobs) =>
         Assert.Equal(
             jobs.Select(job =>
-                JsonSerializer.Serialize(JsonSerializer.Deserialize(job, ClientJson.Default.Job), ClientJson.Default.Job!)
+                JsonSerializer.Serialize(JsonSerializer.Deserialize(job, ClientJson.Default.JobInfo), ClientJson.Default.JobInfo!)
             ),
             ReplyReader
                 .Leased(Utf8($$"""{"jobs":[{{string.Join(',', jobs)}}]}"""))
-                .Jobs.Select(job => JsonSerializer.Serialize(job, ClientJson.Default.Job))
+                .Jobs.Select(job => JsonSerializer.Serialize(job, ClientJson.Default.JobInfo))
         );
 }

@@ -10,9 +10,9 @@ public sealed class SharedStateTests
     [Fact]
     public void ACopyOfAJobChangesOnlyTheAssignedMembers()
     {
-        var plain = new Job { Id = "a", Queue = "q" };
-        Job full = plain with { Group = "g", Reason = "limit", Tags = ["t"], Result = JsonText.Parse("1") };
-        Job cleared = full with { Group = null, Reason = null, Tags = [], Result = null };
+        var plain = new JobInfo { Id = "a", Queue = "q" };
+        JobInfo full = plain with { Group = "g", Reason = "limit", Tags = ["t"], Result = JsonText.Parse("1") };
+        JobInfo cleared = full with { Group = null, Reason = null, Tags = [], Result = null };
         Assert.Equal((null, null, 0, null), (plain.Group, plain.Reason, plain.Tags.Count, plain.Result?.Text));
         Assert.Equal(("g", "limit", 1, "1"), (full.Group, full.Reason, full.Tags.Count, full.Result?.Text));
         Assert.NotEqual(plain, full);

@@ -264,7 +264,7 @@ public sealed class WireTests
         using RaftQueueClient client = servers.Client();
         await client.EnqueueAsync("q", new NewJob { Limits = ["customer:42", "stripe"] });
         Assert.Equal("""{"limits":["customer:42","stripe"]}""", servers.Requests.Single().Body);
-        Job job = (await client.GetJobAsync("a"))!;
+        JobInfo job = (await client.GetJobAsync("a"))!;
         Assert.Equal(["customer:42", "stripe"], job.Limits);
         Assert.Equal("stripe", job.Limit);
     }
@@ -279,7 +279,7 @@ public sealed class WireTests
             )
         );
         using RaftQueueClient client = servers.Client();
-        Job job = (await client.GetJobAsync("a"))!;
+        JobInfo job = (await client.GetJobAsync("a"))!;
         Assert.Equal(new MessageAttribute { Type = "Number", Value = "7" }, job.Attributes["n"]);
         Assert.Equal([0, 1, 255], job.Attributes["raw"].Bytes);
     }
@@ -290,7 +290,7 @@ public sealed class WireTests
         const string payload = """{"big":123456789012345678901234567890,"one":1.0,"twice":1,"twice":2,"text":"\u00e4ä"}""";
         var queue = new FakeQueue(payload, "null", "\"text\"");
         using RaftQueueClient client = queue.Servers.Client();
-        IReadOnlyList<Job> jobs = await client.LeaseAsync(
+        IReadOnlyList<JobInfo> jobs = await client.LeaseAsync(
             new LeaseRequest(["q"])
             {
                 MaxJobs = 10,
@@ -424,7 +424,7 @@ public sealed class WireTests
     {
         var servers = new FakeServers(_ => FakeServers.Json(200, """{"id":"a","queue":"q","state":"ready","version":8}"""));
         using RaftQueueClient client = servers.Client();
-        Job? job = await client.ChangeAsync(
+        JobInfo? job = await client.ChangeAsync(
             "a",
             new JobChange
             {

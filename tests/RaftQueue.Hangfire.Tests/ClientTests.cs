@@ -3,6 +3,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Hangfire.Tests;
 
@@ -149,11 +150,11 @@ public sealed class ClientTests(Cluster cluster)
         await using App app = await App.StartAsync(cluster.Options, Key);
         string id = app.Client.Schedule<Jobs>(Key, jobs => jobs.ImpatientAsync(Key), TimeSpan.FromDays(1));
         var withoutLimit = new NewJob { Payload = (await cluster.Admin.GetJobAsync(id))!.Payload };
-        Job job = await cluster.WaitForAsync((await cluster.Admin.EnqueueAsync(Key, withoutLimit)).Id, job => job.IsFinished);
+        JobInfo job = await cluster.WaitForAsync((await cluster.Admin.EnqueueAsync(Key, withoutLimit)).Id, job => job.IsFinished);
         Assert.Contains("Enqueue the job again", job.Error, StringComparison.Ordinal);
     }
 
-    private ValueTask<List<Job>> JobsAsync() => cluster.Admin.ListJobsAsync(new JobFilter { Queue = Key }).ToListAsync();
+    private ValueTask<List<JobInfo>> JobsAsync() => cluster.Admin.ListJobsAsync(new JobFilter { Queue = Key }).ToListAsync();
 
     /// <summary>Delivers each request, but loses the first responses, as a leader that dies after its commit does.</summary>
     private sealed class LosingHandler(int responses) : DelegatingHandler(new SocketsHttpHandler())

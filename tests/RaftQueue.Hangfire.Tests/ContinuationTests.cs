@@ -1,4 +1,5 @@
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using QueueName = RaftQueue.Jobs.QueueName;
 
 namespace RaftQueue.Hangfire.Tests;

@@ -53,7 +53,7 @@ public sealed class ExtensionTests(Cluster cluster)
         await using App app = await App.StartAsync(cluster.Options, Key);
         string id = app.Client.Enqueue<Jobs>(Key, jobs => jobs.Counted(Key, when, failures, null!));
         string child = app.Client.ContinueJobWith<Jobs>(id, Key, jobs => jobs.Say(Key, "child"));
-        Job job = await cluster.WaitForAsync(id, job => job.IsFinished);
+        JobInfo job = await cluster.WaitForAsync(id, job => job.IsFinished);
         Assert.Equal((JobState.Succeeded, failures + 1), (job.State, job.Attempt));
         await app.WaitForAsync(child, "Succeeded");
         Assert.Contains(app.Log.From(LogLevel.Error), line =>
@@ -68,7 +68,7 @@ public sealed class ExtensionTests(Cluster cluster)
     {
         await using App app = await App.StartAsync(cluster.Options, Key);
         string id = app.Client.Schedule<Jobs>(jobs => jobs.Counted(Key, when, 0, null!), TimeSpan.Zero);
-        Job job = await cluster.WaitForAsync(id, job => job.IsFinished);
+        JobInfo job = await cluster.WaitForAsync(id, job => job.IsFinished);
         Assert.Equal((JobState.Dead, "counting"), (job.State, _trace.ToString()));
         Assert.Contains("my-counter", job.Error, StringComparison.Ordinal);
     }

@@ -4,7 +4,6 @@ using Hangfire.Common;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using RaftQueue.Client;
-using Job = RaftQueue.Client.Job;
 
 namespace RaftQueue.Hangfire.Tests;
 
@@ -60,7 +59,7 @@ public sealed class JobThreadTests(Cluster cluster)
         await Eventually.TrueAsync(() => thread.ThreadState.HasFlag(ThreadState.WaitSleepJoin), "the thread is idle");
         thread.Interrupt();
         string id = app.Client.Enqueue<Jobs>(Key, jobs => jobs.Say(Key, "after"));
-        Job job = await cluster.WaitForAsync(id, job => job.IsFinished);
+        JobInfo job = await cluster.WaitForAsync(id, job => job.IsFinished);
         Assert.Equal((JobState.Succeeded, 1), (job.State, _threads.Count));
     }
 

@@ -3,6 +3,7 @@ using Hangfire.Storage.Monitoring;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Testing;
 
 namespace RaftQueue.Hangfire.Tests;

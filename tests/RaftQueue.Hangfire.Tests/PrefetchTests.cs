@@ -1,4 +1,4 @@
-using Job = RaftQueue.Client.Job;
+using RaftQueue.Client;
 
 namespace RaftQueue.Hangfire.Tests;
 
@@ -23,7 +23,7 @@ public sealed class PrefetchTests(Cluster cluster)
                     maxPrefetch: maxPrefetch
                 )
         );
-        Job[] jobs = await Task.WhenAll(ids.Select(id => cluster.WaitForAsync(id, job => job.IsFinished)));
+        JobInfo[] jobs = await Task.WhenAll(ids.Select(id => cluster.WaitForAsync(id, job => job.IsFinished)));
         Assert.Equal(overlaps, jobs.Zip(jobs.Skip(1)).Any(pair => pair.Second.StartedAt < pair.First.FinishedAt));
     }
 }

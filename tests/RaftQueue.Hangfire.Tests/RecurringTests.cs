@@ -6,6 +6,7 @@ using Hangfire.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using RaftQueue.Client;
+using RaftQueue.Client.Models;
 using RaftQueue.Testing;
 
 namespace RaftQueue.Hangfire.Tests;
@@ -222,7 +223,7 @@ public sealed class RecurringTests : IAsyncLifetime
     {
         RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, ""), Cron.Daily());
         _time.Advance(TimeSpan.FromDays(1));
-        Client.Job job = Assert.Single(Queue.Jobs);
+        Client.JobInfo job = Assert.Single(Queue.Jobs);
         string payload = job.Payload!.Value.Text.Replace("\"Say\"", "\"Removed\"", StringComparison.Ordinal);
         await Queue.Client.ChangeAsync(job.Id, new JobChange { Payload = JsonText.Parse(payload) });
         Assert.Equal(JobState.Scheduled, await AttemptAsync());

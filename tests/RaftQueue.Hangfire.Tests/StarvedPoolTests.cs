@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Hangfire.Tests;
 
@@ -53,7 +54,7 @@ public sealed class StarvedPoolTests(Cluster cluster) : IDisposable
         _relay.FailOver();
         string second = app.Client.Enqueue(_queue, () => StarvedProgram.DoNothing());
 
-        Job granted = await cluster.WaitForAsync(second, job => job.Lease is not null);
+        JobInfo granted = await cluster.WaitForAsync(second, job => job.Lease is not null);
         DateTimeOffset until = granted.Lease!.ExpiresAt + (2 * StarvedProgram.Lease);
         await cluster.WaitForAsync(first, job => job.Lease?.ExpiresAt > until);
         await cluster.WaitForAsync(second, job => job.Lease?.ExpiresAt > until);

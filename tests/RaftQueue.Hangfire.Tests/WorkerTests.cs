@@ -6,6 +6,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
+using RaftQueue.Client.Leases;
 using RaftQueue.Testing;
 
 namespace RaftQueue.Hangfire.Tests;
@@ -24,12 +26,12 @@ public sealed class WorkerTests(Cluster cluster)
         await using App app = await App.StartAsync(cluster.Options, Key);
         var order = new Order(7, "Zoë", [42m]);
         string id = app.Client.Enqueue<Jobs>(Key, jobs => jobs.TotalAsync(Key, order, default, DayOfWeek.Monday, null, 1));
-        Job job = await cluster.WaitForAsync(id, job => job.IsFinished);
+        JobInfo job = await cluster.WaitForAsync(id, job => job.IsFinished);
         Assert.Equal(("Jobs.TotalAsync", "42"), (job.Type, job.Result?.Text));
         Assert.Contains("""{"Number":7,"Customer":"Zoë","Prices":[42.0]}""", job.Payload?.Text, StringComparison.Ordinal);
         Assert.Equal("Order 7", Assert.Single((await cluster.Admin.GetJobLogsAsync(id))!.Lines).Message);
 
-        Job dead = await cluster.WaitForAsync(app.Client.Enqueue<Jobs>(Key, jobs => jobs.Fail(Key, 9, null!)), job =>
+        JobInfo dead = await cluster.WaitForAsync(app.Client.Enqueue<Jobs>(Key, jobs => jobs.Fail(Key, 9, null!)), job =>
             job.IsFinished
         );
         Assert.Equal(JobState.Dead, dead.State);
@@ -43,7 +45,7 @@ public sealed class WorkerTests(Cluster cluster)
         await using App app = await App.StartAsync(cluster.Options, Key);
         string id = app.Client.Enqueue<Jobs>(Key, jobs => jobs.Fail(Key, 99, null!));
         string child = app.Client.ContinueJobWith<Jobs>(id, Key, jobs => jobs.Say(Key, "child"));
-        Job dead = await cluster.WaitForAsync(id, job => job.IsFinished);
+        JobInfo dead = await cluster.WaitForAsync(id, job => job.IsFinished);
         string payload = dead.Payload!.Value.Text.Replace(",99,", ",0,", StringComparison.Ordinal);
         await cluster.Admin.ChangeAsync(id, new JobChange { Payload = JsonText.Parse(payload) });
         await cluster.Admin.RetryAsync(id);
@@ -102,7 +104,7 @@ public sealed class WorkerTests(Cluster cluster)
             await _trace.WaitForAsync(1);
         }
 
-        Job job = await cluster.WaitForAsync(id, job => job.State != JobState.Leased);
+        JobInfo job = await cluster.WaitForAsync(id, job => job.State != JobState.Leased);
         Assert.Equal((JobState.Ready, 0), (job.State, job.Attempt));
         _trace.Gate.SetResult();
         await using App next = await App.StartAsync(cluster.Options, Key);
@@ -147,7 +149,7 @@ public sealed class WorkerTests(Cluster cluster)
         for (int i = 0; i < 3; i++)
             await Eventually.TrueAsync(async () => (await cluster.Admin.LeaseAsync(crash)).Count == 1);
         await using App app = await App.StartAsync(cluster.Options, Key);
-        Job dead = await cluster.WaitForAsync(id, job => job.IsFinished);
+        JobInfo dead = await cluster.WaitForAsync(id, job => job.IsFinished);
         Assert.Equal((6, 102), (dead.Attempt, dead.MaxAttempts));
         Assert.Equal("retry 0, retry 1, retry 2", _trace.ToString());
     }
@@ -171,7 +173,7 @@ public sealed class WorkerTests(Cluster cluster)
                 Key,
                 new NewJob { Payload = JsonText.Parse(text), Type = reason }
             );
-            Job job = await cluster.WaitForAsync(enqueued.Id, job => job.State != JobState.Leased && job.Attempts.Count > 0);
+            JobInfo job = await cluster.WaitForAsync(enqueued.Id, job => job.State != JobState.Leased && job.Attempts.Count > 0);
             Assert.Equal((0, "released"), (job.Attempt, job.Attempts[0].Outcome));
             Assert.Contains(reason, job.Attempts[0].Reason, StringComparison.Ordinal);
         }

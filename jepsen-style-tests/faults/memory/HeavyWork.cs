@@ -1,4 +1,5 @@
 using RaftQueue.Client;
+using RaftQueue.Client.Leases;
 using RaftQueue.Harness;
 
 namespace RaftQueue.Memory;
@@ -69,7 +70,7 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
         (int jobs, int bytes) = number % 2 == 0 ? (1000, 8_000) : (8, 1_040_000);
         var job = new NewJob { Payload = JsonText.FromString(new string('x', bytes)) };
         await client.EnqueueBatchAsync(queue, [.. Enumerable.Repeat(job, jobs)]);
-        IReadOnlyList<Job> leased;
+        IReadOnlyList<JobInfo> leased;
         while ((leased = await client.LeaseAsync(new LeaseRequest([queue]) { MaxJobs = jobs })).Count > 0)
         {
             await client.AckAsync([.. leased.Select(one => new Ack(one.Lease!.Token!))]);
@@ -81,7 +82,7 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
     private async Task WorkAsync(RaftQueueClient client, int number)
     {
         string queue = SmallQueue(number);
-        foreach (Job job in await client.LeaseAsync(new LeaseRequest([queue]) { Wait = TimeSpan.FromSeconds(2) }))
+        foreach (JobInfo job in await client.LeaseAsync(new LeaseRequest([queue]) { Wait = TimeSpan.FromSeconds(2) }))
         {
             await client.AckAsync(job.Lease!.Token!);
             await client.EnqueueAsync(queue, new NewJob());

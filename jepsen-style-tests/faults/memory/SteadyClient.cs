@@ -1,4 +1,5 @@
 using RaftQueue.Client;
+using RaftQueue.Client.Leases;
 
 namespace RaftQueue.Memory;
 
@@ -22,7 +23,7 @@ internal sealed class SteadyClient(Uri server)
         {
             _states[(await _client.EnqueueAsync("kept", new NewJob())).Id] = JobState.Ready;
             await _client.EnqueueAsync(queue, new NewJob());
-            foreach (Job job in await _client.LeaseAsync(new LeaseRequest([queue])))
+            foreach (JobInfo job in await _client.LeaseAsync(new LeaseRequest([queue])))
             {
                 if ((await _client.AckAsync(job.Lease!.Token!)).Status == LeaseStatus.Ok)
                     _states[job.Id] = JobState.Succeeded;

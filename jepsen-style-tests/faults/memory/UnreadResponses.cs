@@ -4,6 +4,8 @@ using System.Net.Sockets;
 using System.Text;
 using RaftQueue.Bench;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
+using RaftQueue.Client.Leases;
 using RaftQueue.Harness;
 
 namespace RaftQueue.Memory;
@@ -35,7 +37,7 @@ internal sealed class UnreadResponses(ClusterNode node, Verdict verdict) : IDisp
         string read = (await hostile.EnqueueAsync("a-read", LargeJob)).Id;
         string awaited = (await hostile.EnqueueAsync("a-awaited", LargeJob)).Id;
         await hostile.EnqueueAsync("a-running", new NewJob());
-        Job running = (await hostile.LeaseAsync(new LeaseRequest(["a-running"]) { Lease = TimeSpan.FromHours(1) }))[0];
+        JobInfo running = (await hostile.LeaseAsync(new LeaseRequest(["a-running"]) { Lease = TimeSpan.FromHours(1) }))[0];
         await hostile.PauseAsync("a-leased");
         for (int i = 0; i < JobsToLease; i += 6)
             await hostile.EnqueueBatchAsync("a-leased", [.. Enumerable.Repeat(LargeJob, 6)]);

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
+using RaftQueue.Client.Workers;
 
 namespace RaftQueue.Upgrade;
 
@@ -55,7 +57,7 @@ internal sealed class Orders(IReadOnlyList<Uri> servers) : IDisposable
         foreach (string queue in s_steps)
         {
             await Wait.UntilAsync(async () => (await _client.GetQueueAsync(queue))?.Counts.Succeeded >= _placed);
-            List<Job> jobs = await _client.ListJobsAsync(new JobFilter { Queue = queue }).ToListAsync();
+            List<JobInfo> jobs = await _client.ListJobsAsync(new JobFilter { Queue = queue }).ToListAsync();
             int[] done = [.. jobs.Where(job => job.State == JobState.Succeeded).Select(_client.ReadPayload<int>).Order()];
             checks.That(
                 $"each of the {_placed} orders has exactly one job in '{queue}', and it succeeded",

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Harness;
 using RaftQueue.Primitives;
 

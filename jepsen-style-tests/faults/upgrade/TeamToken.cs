@@ -1,5 +1,7 @@
 using System.Text;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
+using RaftQueue.Client.Leases;
 using QueueName = RaftQueue.Jobs.QueueName;
 
 namespace RaftQueue.Upgrade;
@@ -92,7 +94,7 @@ internal sealed class TeamToken(IReadOnlyList<Uri> servers, int shards, Checks c
     private static async Task<JobState?> CompleteJobAsync(RaftQueueClient client, string queue)
     {
         EnqueuedJob job = await client.EnqueueAsync(queue, new NewJob());
-        foreach (Job leased in await client.LeaseAsync(new LeaseRequest([queue]) { Wait = TimeSpan.FromSeconds(20) }))
+        foreach (JobInfo leased in await client.LeaseAsync(new LeaseRequest([queue]) { Wait = TimeSpan.FromSeconds(20) }))
             await client.AckAsync(leased.Lease!.Token!);
         return (await client.GetJobAsync(job.Id))?.State;
     }

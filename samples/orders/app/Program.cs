@@ -3,6 +3,7 @@
 //   DELETE /payments/ID                → cancels a payment that has not run yet
 using Orders;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.AddRaftQueueClient("queue");

@@ -1,5 +1,4 @@
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace Orders;
 

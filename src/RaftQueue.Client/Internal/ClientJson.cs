@@ -75,7 +75,7 @@ internal sealed record EnqueueBatchReply(IReadOnlyList<EnqueuedJob> Jobs);
 
 /// <summary>The response to a lease request.</summary>
 /// <param name="Results">One result for each item of <see cref="LeaseRequest.Finish"/>.</param>
-internal sealed record LeaseReply(IReadOnlyList<Job> Jobs, IReadOnlyList<LeaseResult>? Results = null);
+internal sealed record LeaseReply(IReadOnlyList<JobInfo> Jobs, IReadOnlyList<LeaseResult>? Results = null);
 
 /// <summary>A lease response whose jobs have not been deserialized yet.</summary>
 internal sealed record UnreadLeaseReply(IReadOnlyList<JsonElement> Jobs, IReadOnlyList<LeaseResult>? Results = null);
@@ -132,7 +132,7 @@ internal sealed record LeaseItems
 
 /// <summary>One page of a list. <c>Next</c> is the cursor of the next page, or null on the last page.</summary>
 internal sealed record Page(
-    IReadOnlyList<Job>? Jobs = null,
+    IReadOnlyList<JobInfo>? Jobs = null,
     IReadOnlyList<QueueInfo>? Queues = null,
     IReadOnlyList<ScheduleInfo>? Schedules = null,
     IReadOnlyList<LimitInfo>? Limits = null,

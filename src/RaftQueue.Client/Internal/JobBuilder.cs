@@ -30,11 +30,11 @@ internal struct JobBuilder()
     public IReadOnlyList<Attempt> Attempts { get; set; } = [];
     public LeaseInfo? Lease { get; set; }
 
-    public readonly Job? ToJob()
+    public readonly JobInfo? ToJob()
     {
         if (Id is not { } id || Queue is not { } queue)
             return null;
-        return new Job
+        return new JobInfo
         {
             Id = id,
             Queue = queue,

@@ -55,16 +55,16 @@ internal ref struct ReplyReader
 
     public static LeaseReply Leased(ReadOnlySpan<byte> body, IEnumerable<string>? tokens = null)
     {
-        (List<Job>? jobs, List<LeaseResult>? results) = new ReplyReader(body, tokens).Reply(
+        (List<JobInfo>? jobs, List<LeaseResult>? results) = new ReplyReader(body, tokens).Reply(
             static (ref reader) => reader.Job(),
-            static () => ClientJson.Default.Job
+            static () => ClientJson.Default.JobInfo
         );
         return new LeaseReply(jobs ?? throw MissingMember("jobs"), results);
     }
 
     /// <summary>Reads the response to acks, nacks, extends, releases or reschedules.</summary>
     public static IReadOnlyList<LeaseResult> Results(ReadOnlySpan<byte> body, IEnumerable<string>? tokens = null) =>
-        new ReplyReader(body, tokens).Reply(static (ref reader) => reader.Job(), static () => ClientJson.Default.Job).Results
+        new ReplyReader(body, tokens).Reply(static (ref reader) => reader.Job(), static () => ClientJson.Default.JobInfo).Results
         ?? throw MissingMember("results");
 
     private static JsonException MissingMember(string member) => new($"The '{member}' property is missing.");
@@ -152,7 +152,7 @@ internal ref struct ReplyReader
         return token is not null && isOk ? new LeaseResult { Token = token, Status = LeaseStatus.Ok } : null;
     }
 
-    private Job? Job()
+    private JobInfo? Job()
     {
         var job = new JobBuilder();
         while (NextMember(out ReadOnlySpan<char> name))

@@ -60,7 +60,7 @@ internal static class Telemetry
     }
 
     /// <summary>Runs a handler in a child span of the enqueue, and records its duration and whether it failed.</summary>
-    public static async ValueTask<JobOutcome> ProcessAsync(Job job, Func<ValueTask<JobOutcome>> handle)
+    public static async ValueTask<JobOutcome> ProcessAsync(JobInfo job, Func<ValueTask<JobOutcome>> handle)
     {
         string? sender = job.Headers.GetValueOrDefault(TraceParent);
         bool isKnown = ActivityContext.TryParse(

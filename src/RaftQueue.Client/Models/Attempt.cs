@@ -1,4 +1,4 @@
-namespace RaftQueue.Client;
+namespace RaftQueue.Client.Models;
 
 /// <summary>One attempt to run a job.</summary>
 public sealed record Attempt

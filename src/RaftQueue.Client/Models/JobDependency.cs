@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace RaftQueue.Client;
+namespace RaftQueue.Client.Models;
 
 /// <summary>A job that another job depends on.</summary>
 /// <param name="Id">The dependency's id.</param>
@@ -13,10 +13,10 @@ public sealed record JobDependency(string Id, JsonText? Result = null)
     /// </summary>
     public JobState? State { get; init; }
 
-    /// <summary>The <see cref="Job.Reason"/> of a dead or cancelled dependency, such as <c>expired</c>.</summary>
+    /// <summary>The <see cref="JobInfo.Reason"/> of a dead or cancelled dependency, such as <c>expired</c>.</summary>
     public string? Reason { get; init; }
 
-    /// <summary>The <see cref="Job.Error"/> of a dead or cancelled dependency.</summary>
+    /// <summary>The <see cref="JobInfo.Error"/> of a dead or cancelled dependency.</summary>
     public string? Error { get; init; }
 
     /// <summary>Whether the dependent job is blocked waiting for this dependency.</summary>

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace RaftQueue.Client;
+namespace RaftQueue.Client.Models;
 
 /// <summary>
 /// A job's transition from one state to another. If <see cref="IsGap"/> is true, only <see cref="Id"/> is meaningful.

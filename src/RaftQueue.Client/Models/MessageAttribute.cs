@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace RaftQueue.Client;
+namespace RaftQueue.Client.Models;
 
 /// <summary>An attribute that an SQS client attached to a message.</summary>
 public sealed record MessageAttribute

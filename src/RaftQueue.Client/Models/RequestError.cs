@@ -1,4 +1,4 @@
-namespace RaftQueue.Client;
+namespace RaftQueue.Client.Models;
 
 /// <summary>A validation error in a request.</summary>
 /// <param name="Pointer">A JSON pointer to the invalid value.</param>

@@ -113,7 +113,7 @@ public sealed partial class RaftQueueClient
     /// <see cref="EnqueueAsync{T}(string, T, NewJob?, CancellationToken)"/>.
     /// </summary>
     /// <exception cref="JsonException">The payload is missing or is not compatible with the type.</exception>
-    public T ReadPayload<T>(Job job)
+    public T ReadPayload<T>(JobInfo job)
     {
         Type type = JobTypes.DerivedTypesOf(typeof(T)).GetValueOrDefault(job.Type ?? "", typeof(T));
         return (T)(

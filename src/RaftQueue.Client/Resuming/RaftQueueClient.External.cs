@@ -9,7 +9,7 @@ public sealed partial class RaftQueueClient
     /// <exception cref="RaftQueueException">
     /// The job is not external, has timed out, was cancelled, or was completed differently (<c>wrong_state</c>).
     /// </exception>
-    public Task<Job?> CompleteAsync(string id, JsonText? result = null, CancellationToken cancellationToken = default) =>
+    public Task<JobInfo?> CompleteAsync(string id, JsonText? result = null, CancellationToken cancellationToken = default) =>
         SendCompletionAsync(id, new CompleteRequest(result, Error: null), cancellationToken);
 
     /// <summary>
@@ -17,18 +17,18 @@ public sealed partial class RaftQueueClient
     /// does not exist. Repeating the call with the same error has no further effect.
     /// </summary>
     /// <inheritdoc cref="CompleteAsync" path="/exception"/>
-    public Task<Job?> CompleteWithErrorAsync(string id, string error, CancellationToken cancellationToken = default)
+    public Task<JobInfo?> CompleteWithErrorAsync(string id, string error, CancellationToken cancellationToken = default)
     {
         // A request without an error would make the job succeed.
         ArgumentNullException.ThrowIfNull(error);
         return SendCompletionAsync(id, new CompleteRequest(Result: null, error), cancellationToken);
     }
 
-    private Task<Job?> SendCompletionAsync(string id, CompleteRequest request, CancellationToken cancellationToken) =>
+    private Task<JobInfo?> SendCompletionAsync(string id, CompleteRequest request, CancellationToken cancellationToken) =>
         FindAsync(
             Post(JobPath(id) + "/complete", request, ClientJson.Relaxed.CompleteRequest, NewKey()),
             "job_not_found",
-            ClientJson.Default.Job,
+            ClientJson.Default.JobInfo,
             cancellationToken
         );
 }

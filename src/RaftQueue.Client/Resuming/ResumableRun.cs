@@ -54,7 +54,7 @@ internal sealed partial class ResumableRun
 
     public CancellationToken HandlerToken { get; }
 
-    public Job Job => _running.Job;
+    public JobInfo Job => _running.Job;
 
     public long ClusterTimeMs => _owner.ClusterTimeMs;
 

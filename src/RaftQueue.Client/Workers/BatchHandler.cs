@@ -1,4 +1,4 @@
-namespace RaftQueue.Client;
+namespace RaftQueue.Client.Workers;
 
 /// <summary>
 /// Processes several leased jobs in one call, and returns their outcomes in the same order. If the handler throws, or returns

@@ -1,4 +1,4 @@
-namespace RaftQueue.Client;
+namespace RaftQueue.Client.Workers;
 
 /// <summary>
 /// Processes a leased job. If the handler throws, the attempt fails, and the exception's type, message and stack trace become the

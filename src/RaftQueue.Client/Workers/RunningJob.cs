@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 
-namespace RaftQueue.Client;
+namespace RaftQueue.Client.Workers;
 
 /// <summary>A leased job that a handler is processing.</summary>
 public sealed partial class RunningJob
@@ -11,13 +11,13 @@ public sealed partial class RunningJob
     private int _state;
     private volatile string? _progress;
 
-    internal RunningJob(Job job, string token)
+    internal RunningJob(JobInfo job, string token)
     {
         Job = job;
         Token = token;
     }
 
-    public Job Job { get; }
+    public JobInfo Job { get; }
 
     /// <summary>Gets the lease token.</summary>
     public string Token { get; }

@@ -1,4 +1,4 @@
-namespace RaftQueue.Client;
+namespace RaftQueue.Client.Workers;
 
 /// <summary>
 /// Leases jobs and runs a handler on them with bounded concurrency. While a handler runs, the worker extends its lease at
@@ -42,7 +42,7 @@ public sealed class Worker
     /// The jobs whose handlers are still running 5 seconds after a job's or a step's timeout, a lost lease or a cancellation
     /// request. They keep their slots, so a liveness check should fail while there are any.
     /// </summary>
-    public IReadOnlyList<Job> StuckJobs => JobRun.StuckJobsOf(_options);
+    public IReadOnlyList<JobInfo> StuckJobs => JobRun.StuckJobsOf(_options);
 
     /// <summary>
     /// Processes jobs until <paramref name="stoppingToken"/> is signaled, then waits for running jobs and releases those that
@@ -67,7 +67,7 @@ public sealed class Worker
     }
 
     /// <summary>Runs one job that the caller has leased, and reports its outcome.</summary>
-    internal async Task RunLeasedAsync(Job job, CancellationToken abortToken)
+    internal async Task RunLeasedAsync(JobInfo job, CancellationToken abortToken)
     {
         using var runner = new JobRunner(_client, _options, _handler, slots: null, abortToken, abortToken);
         await runner.RunAsync(runner.Keep([job])[0]).ConfigureAwait(false);

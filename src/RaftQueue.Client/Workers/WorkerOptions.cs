@@ -1,4 +1,4 @@
-namespace RaftQueue.Client;
+namespace RaftQueue.Client.Workers;
 
 /// <summary>Configures a <see cref="Worker"/>.</summary>
 public sealed record WorkerOptions

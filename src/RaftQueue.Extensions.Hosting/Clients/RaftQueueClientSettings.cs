@@ -1,7 +1,6 @@
 using System.Text.Json;
-using RaftQueue.Client;
 
-namespace RaftQueue.Extensions.Hosting;
+namespace RaftQueue.Client;
 
 /// <summary>
 /// The settings of a client that <c>AddRaftQueueClient</c> or <c>AddKeyedRaftQueueClient</c> registers. All but

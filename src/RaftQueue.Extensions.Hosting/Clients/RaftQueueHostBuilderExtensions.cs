@@ -4,7 +4,6 @@ using Microsoft.Extensions.Options;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Trace;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace Microsoft.Extensions.Hosting;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
+using RaftQueue.Client;
 
 namespace RaftQueue.Extensions.Hosting;
 

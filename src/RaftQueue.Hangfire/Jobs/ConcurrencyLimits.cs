@@ -1,6 +1,7 @@
 using Hangfire;
 using Hangfire.Server;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Hangfire;
 

@@ -1,5 +1,6 @@
 using Hangfire.States;
 using RaftQueue.Client;
+using RaftQueue.Client.Models;
 
 namespace RaftQueue.Hangfire;
 
@@ -12,7 +13,7 @@ internal static class Continuations
     private const string DependencyReason = "dependency";
 
     /// <summary>Returns a job's state in Hangfire's terms, which for a continuation may depend on its ancestors.</summary>
-    public static async Task<string> StateNameAsync(RaftQueueClient client, QueueJob job)
+    public static async Task<string> StateNameAsync(RaftQueueClient client, JobInfo job)
     {
         if (DiedWithParent(job))
             return await IsParentDeletedAsync(client, job).ConfigureAwait(false)
@@ -24,7 +25,7 @@ internal static class Continuations
     }
 
     /// <summary>Returns whether the job continues a parent that has died, and that Hangfire does not regard as deleted.</summary>
-    public static async Task<bool> MustWaitAsync(RaftQueueClient client, QueueJob job) =>
+    public static async Task<bool> MustWaitAsync(RaftQueueClient client, JobInfo job) =>
         job.Dependencies is [{ State: JobState.Dead }] && !await IsParentDeletedAsync(client, job).ConfigureAwait(false);
 
     /// <summary>
@@ -48,7 +49,7 @@ internal static class Continuations
     /// Cancels a continuation that died with its parent. A dead job cannot be cancelled, so it is retried first, which only
     /// blocks it while its parent is dead. Returns null if the job cannot be retried, because it or its parent was removed.
     /// </summary>
-    public static async Task<QueueJob?> TryCancelDeadAsync(RaftQueueClient client, string id)
+    public static async Task<JobInfo?> TryCancelDeadAsync(RaftQueueClient client, string id)
     {
         try
         {
@@ -61,16 +62,16 @@ internal static class Continuations
         }
     }
 
-    public static bool IsBlockedByParent(QueueJob job) => job is { State: JobState.Blocked, Reason: DependencyReason };
+    public static bool IsBlockedByParent(JobInfo job) => job is { State: JobState.Blocked, Reason: DependencyReason };
 
-    public static bool DiedWithParent(QueueJob job) => job is { State: JobState.Dead, Reason: DependencyReason };
+    public static bool DiedWithParent(JobInfo job) => job is { State: JobState.Dead, Reason: DependencyReason };
 
     /// <summary>A parent that died with its own parent counts as deleted if that one does.</summary>
-    private static async Task<bool> IsParentDeletedAsync(RaftQueueClient client, QueueJob job)
+    private static async Task<bool> IsParentDeletedAsync(RaftQueueClient client, JobInfo job)
     {
         while (job.Dependencies is [{ State: JobState.Dead or JobState.Cancelled } dependency])
         {
-            QueueJob? parent = await client.GetJobAsync(dependency.Id).ConfigureAwait(false);
+            JobInfo? parent = await client.GetJobAsync(dependency.Id).ConfigureAwait(false);
             if (parent is null || parent.State == JobState.Cancelled)
                 return true;
             if (!DiedWithParent(parent))

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Hangfire;
 using Hangfire.Common;
 using RaftQueue.Client;
+using RaftQueue.Client.Models;
 
 namespace RaftQueue.Hangfire;
 
@@ -51,7 +52,7 @@ internal sealed class JobParameters
     private readonly Dictionary<string, string?> _initial;
     private Dictionary<string, string?> _saved;
 
-    public JobParameters(QueueJob job, JobPayload? payload)
+    public JobParameters(JobInfo job, JobPayload? payload)
     {
         _initial = new(payload?.Parameters ?? [], StringComparer.Ordinal);
         _initial.TryAdd(OriginalQueue, Serialize(job.Queue));
@@ -161,7 +162,7 @@ internal sealed class JobParameters
     }
 
     /// <summary>The cluster keeps the progress of an attempt until a later one reports its own.</summary>
-    private static Dictionary<string, string?>? ParseProgress(QueueJob job)
+    private static Dictionary<string, string?>? ParseProgress(JobInfo job)
     {
         try
         {

@@ -9,9 +9,9 @@ namespace RaftQueue.Hangfire;
 /// <summary>Presents a RaftQueue job in Hangfire's terms.</summary>
 internal static class StoredJob
 {
-    public static JobData DataOf(QueueJob job) => DataOf(job, PayloadOf(job));
+    public static JobData DataOf(JobInfo job) => DataOf(job, PayloadOf(job));
 
-    public static JobData DataOf(QueueJob job, JobPayload? payload)
+    public static JobData DataOf(JobInfo job, JobPayload? payload)
     {
         var data = new JobData
         {
@@ -34,7 +34,7 @@ internal static class StoredJob
     }
 
     /// <summary>Ignores a continuation's dead parent, for which <see cref="Continuations.StateNameAsync"/> accounts.</summary>
-    public static string StateNameOf(QueueJob job) =>
+    public static string StateNameOf(JobInfo job) =>
         job.State switch
         {
             JobState.Scheduled => ScheduledState.StateName,
@@ -47,7 +47,7 @@ internal static class StoredJob
             _ => throw new InvalidOperationException($"Job {job.Id} has the unknown state {job.State}."),
         };
 
-    public static StateData StateOf(QueueJob job, string name)
+    public static StateData StateOf(JobInfo job, string name)
     {
         string? error = job.Error is null ? null : JobParameters.RemoveFrom(job.Error);
         string?[] exception = error?.Split('\n')[0].TrimEnd().Split(": ", 2) ?? [];
@@ -82,10 +82,10 @@ internal static class StoredJob
         };
     }
 
-    public static DateTimeOffset ScheduledAt(QueueJob job) => job.Attempts is [.., { EndedAt: { } end }] ? end : job.CreatedAt;
+    public static DateTimeOffset ScheduledAt(JobInfo job) => job.Attempts is [.., { EndedAt: { } end }] ? end : job.CreatedAt;
 
     /// <summary>Writes a parameter into the payload of a job that is not running, and returns the changed job.</summary>
-    public static async Task<QueueJob> SetParameterAsync(RaftQueueClient client, string id, string name, string? value)
+    public static async Task<JobInfo> SetParameterAsync(RaftQueueClient client, string id, string name, string? value)
     {
         while (await client.GetJobAsync(id).ConfigureAwait(false) is { } job && PayloadOf(job) is { } payload)
         {
@@ -120,7 +120,7 @@ internal static class StoredJob
         throw new InvalidOperationException($"Job {id} does not exist, or is not a Hangfire job.");
     }
 
-    public static JobPayload? PayloadOf(QueueJob job) =>
+    public static JobPayload? PayloadOf(JobInfo job) =>
         job.PayloadHidden
             ? throw new InvalidOperationException($"Reading or changing job {job.Id} needs a token with \"payloads\": true.")
             : JobPayload.Parse(job.Payload?.Text);

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Hangfire.States;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Hangfire;
 
@@ -48,7 +49,7 @@ internal sealed class JobSearch(RaftQueueClient client, LocalLeases leases)
         JobFilter filter = states is null ? Candidates : Candidates with { States = states };
         if (queue is not null)
             filter = filter with { Queue = queue };
-        await foreach (QueueJob listed in client.ListJobsAsync(filter).ConfigureAwait(false))
+        await foreach (JobInfo listed in client.ListJobsAsync(filter).ConfigureAwait(false))
         {
             if (await ClassifyAsync(listed).ConfigureAwait(false) is { } job)
                 yield return job;
@@ -88,7 +89,7 @@ internal sealed class JobSearch(RaftQueueClient client, LocalLeases leases)
             ? jobs.OrderByDescending(job => job.Since).ThenByDescending(job => job.Job.Id, StringComparer.Ordinal)
             : jobs.OrderBy(job => job.Since);
 
-    private async Task<MonitoredJob?> ClassifyAsync(QueueJob? job)
+    private async Task<MonitoredJob?> ClassifyAsync(JobInfo? job)
     {
         if (job is null || StoredJob.PayloadOf(job) is not { } payload)
             return null;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using RaftQueue.Client;
+using RaftQueue.Client.Workers;
 
 namespace RaftQueue.Hangfire;
 
@@ -35,13 +36,13 @@ internal sealed class LocalLeases(RaftQueueClient client)
         };
     }
 
-    public void OnReported(QueueJob job) => _isRunning.TryRemove(KeyOf(job), out _);
+    public void OnReported(JobInfo job) => _isRunning.TryRemove(KeyOf(job), out _);
 
     /// <summary>
     /// Returns a prefetched job as ready, a job whose run has ended with its outcome, and any other job unchanged. Returns null
     /// if the job has been removed. The wait for an outcome ends with the lease at the latest.
     /// </summary>
-    public async Task<QueueJob?> ResolveAsync(QueueJob? job)
+    public async Task<JobInfo?> ResolveAsync(JobInfo? job)
     {
         while (job is { State: JobState.Leased, CancelRequested: false, Lease.Worker: { } name } && _servers.ContainsKey(name))
         {
@@ -61,5 +62,5 @@ internal sealed class LocalLeases(RaftQueueClient client)
         return job;
     }
 
-    private static (string Id, long? Fence) KeyOf(QueueJob job) => (job.Id, job.Lease?.Fence);
+    private static (string Id, long? Fence) KeyOf(JobInfo job) => (job.Id, job.Lease?.Fence);
 }

@@ -2,13 +2,14 @@ using Hangfire.States;
 using Hangfire.Storage;
 using Hangfire.Storage.Monitoring;
 using RaftQueue.Client;
+using RaftQueue.Client.Models;
 
 namespace RaftQueue.Hangfire;
 
 /// <summary>A Hangfire job as the monitoring API presents it. Its method is loaded only if the job is returned.</summary>
-internal sealed class MonitoredJob(QueueJob job, JobPayload payload, string state)
+internal sealed class MonitoredJob(JobInfo job, JobPayload payload, string state)
 {
-    public QueueJob Job => job;
+    public JobInfo Job => job;
 
     /// <summary>The name of the job's state in Hangfire.</summary>
     public string State => state;
@@ -136,7 +137,7 @@ internal sealed class MonitoredJob(QueueJob job, JobPayload payload, string stat
         foreach (Attempt attempt in job.Attempts.Reverse().Where(each => each.Outcome != "released"))
         {
             bool isLast = ReferenceEquals(attempt, job.Attempts[^1]);
-            QueueJob then = job with
+            JobInfo then = job with
             {
                 StartedAt = attempt.StartedAt,
                 FinishedAt = attempt.EndedAt,
@@ -162,7 +163,7 @@ internal sealed class MonitoredJob(QueueJob job, JobPayload payload, string stat
         }
     }
 
-    private StateHistoryDto EntryOf(QueueJob then, string name)
+    private StateHistoryDto EntryOf(JobInfo then, string name)
     {
         var entry = new MonitoredJob(then, payload, name);
         return new StateHistoryDto

@@ -5,8 +5,10 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using RaftQueue.Client;
+using RaftQueue.Client.Leases;
+using RaftQueue.Client.Workers;
 using RaftQueue.Extensions.Hosting;
-using QueueClientWorker = RaftQueue.Client.Worker;
+using QueueClientWorker = RaftQueue.Client.Workers.Worker;
 
 namespace RaftQueue.Hangfire;
 
@@ -57,7 +59,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
 
     private string QueueNames => string.Join(", ", _options.Queues);
 
-    public bool Accepts(QueueJob job) =>
+    public bool Accepts(JobInfo job) =>
         _options.Queues.Contains(job.Queue, StringComparer.Ordinal) && StoredJob.DataOf(job).LoadException is null;
 
     public Task<JobOutcome> HandleAsync(RunningJob running, CancellationToken cancellationToken) =>

@@ -7,6 +7,8 @@ using Hangfire.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using RaftQueue.Client;
+using RaftQueue.Client.Leases;
+using RaftQueue.Client.Workers;
 using RaftQueue.Extensions.Hosting;
 using HangfireWorker = Hangfire.Server.Worker;
 
@@ -206,7 +208,7 @@ internal sealed class JobExecutor : IDisposable
     }
 
     /// <summary>A lease cannot end in a cancellation, but any failure does once a cancellation has been requested.</summary>
-    private async Task<JobOutcome> DeleteAsync(QueueJob job, string reason)
+    private async Task<JobOutcome> DeleteAsync(JobInfo job, string reason)
     {
         try
         {
@@ -221,7 +223,7 @@ internal sealed class JobExecutor : IDisposable
     }
 
     /// <summary>The job has already run when a filter makes these requests, so failing it would do more harm.</summary>
-    private void WarnOfIgnoredSettings(QueueJob job, StateChange change)
+    private void WarnOfIgnoredSettings(JobInfo job, StateChange change)
     {
         if (change.ExpireIn is { } expireIn && expireIn != _storage.JobExpirationTimeout)
             WarnOnce(job, "A state filter cannot change the JobExpirationTimeout. Use WithJobExpirationTimeout on the storage.");
@@ -232,7 +234,7 @@ internal sealed class JobExecutor : IDisposable
     /// <summary>
     /// Leaves a job to a worker that can run it, such as a newer version of the application or another handler.
     /// </summary>
-    private JobOutcome ReleaseUnloadable(QueueJob job, JobPayload? payload, Exception cause)
+    private JobOutcome ReleaseUnloadable(JobInfo job, JobPayload? payload, Exception cause)
     {
         var parameters = new JobParameters(job, payload);
         if (
@@ -250,7 +252,7 @@ internal sealed class JobExecutor : IDisposable
         return JobOutcome.ReleaseUnstarted(UnknownJobs.GetReleaseDelay(job), parameters.AppendTo(reason));
     }
 
-    private void WarnOnce(QueueJob job, string message, string? key = null)
+    private void WarnOnce(JobInfo job, string message, string? key = null)
     {
         if (_warnings.TryAdd($"{job.Type} {key ?? message}", true))
             _logger.LogWarning("Jobs of type {Type} in queue {Queue}: {Message}", job.Type, job.Queue, message);

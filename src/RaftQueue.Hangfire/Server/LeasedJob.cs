@@ -4,6 +4,7 @@ using Hangfire.Common;
 using Hangfire.States;
 using Hangfire.Storage;
 using RaftQueue.Client;
+using RaftQueue.Client.Workers;
 
 namespace RaftQueue.Hangfire;
 
@@ -30,7 +31,7 @@ internal sealed class LeasedJob(RunningJob running, JobPayload payload, JobData 
         set => s_ofThread = value;
     }
 
-    public QueueJob Job => running.Job;
+    public JobInfo Job => running.Job;
 
     public string JobId => running.Job.Id;
 

@@ -1,5 +1,6 @@
 using Hangfire.States;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Hangfire;
 
@@ -13,8 +14,8 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
     public void Apply()
     {
         Unsupported.ThrowIfInTransaction();
-        QueueJob job = connection.FindObserved(change.JobId) ?? throw Gone();
-        Func<Task<QueueJob?>> send = change.State switch
+        JobInfo job = connection.FindObserved(change.JobId) ?? throw Gone();
+        Func<Task<JobInfo?>> send = change.State switch
         {
             DeletedState => () => DeleteAsync(job),
             EnqueuedState or ScheduledState => () => MoveAsync(job),
@@ -25,7 +26,7 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
 
     private InvalidOperationException Gone() => new($"Job {change.JobId} was removed while its state was being changed.");
 
-    private async Task<QueueJob?> DeleteAsync(QueueJob job)
+    private async Task<JobInfo?> DeleteAsync(JobInfo job)
     {
         if (job.State == JobState.Dead)
             await Continuations.CancelDescendantsAsync(_client, job.Id).ConfigureAwait(false);
@@ -34,7 +35,7 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
                 ?? await RemoveAsync(job).ConfigureAwait(false);
         if (job.State is JobState.Dead or JobState.Succeeded)
             return await RemoveAsync(job).ConfigureAwait(false);
-        QueueJob? cancelled;
+        JobInfo? cancelled;
         try
         {
             cancelled = await _client.CancelAsync(job.Id).ConfigureAwait(false);
@@ -60,7 +61,7 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
     /// <summary>
     /// Removes a finished job. Only a bulk operation can do that, and it cannot select by id, so the job is given a unique tag.
     /// </summary>
-    private async Task<QueueJob?> RemoveAsync(QueueJob job)
+    private async Task<JobInfo?> RemoveAsync(JobInfo job)
     {
         string tag = $"deleted:{job.Id}";
         if (await _client.ChangeAsync(job.Id, new JobChange { Tags = [tag] }).ConfigureAwait(false) is not { } tagged)
@@ -81,7 +82,7 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
         InvalidOperationException Requeued() => new($"Job {job.Id} was requeued while it was being deleted.");
     }
 
-    private async Task<QueueJob?> MoveAsync(QueueJob job)
+    private async Task<JobInfo?> MoveAsync(JobInfo job)
     {
         if (change.Queue is { } queue && queue != job.Queue && queue != EnqueuedState.DefaultQueue)
         {

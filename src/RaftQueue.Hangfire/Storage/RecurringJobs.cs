@@ -5,6 +5,7 @@ using Hangfire.Common;
 using Hangfire.States;
 using Hangfire.Storage;
 using RaftQueue.Client;
+using RaftQueue.Client.Models;
 
 namespace RaftQueue.Hangfire;
 

@@ -1,5 +1,6 @@
 using Hangfire.Server;
 using Hangfire.Storage;
+using RaftQueue.Client;
 
 namespace RaftQueue.Hangfire;
 
@@ -9,7 +10,7 @@ namespace RaftQueue.Hangfire;
 /// </summary>
 internal class StorageConnection(RaftQueueStorage storage) : JobStorageConnection
 {
-    private readonly Dictionary<string, QueueJob> _observed = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, JobInfo> _observed = new(StringComparer.Ordinal);
 
     public RaftQueueStorage Storage => storage;
 
@@ -94,7 +95,7 @@ internal class StorageConnection(RaftQueueStorage storage) : JobStorageConnectio
     }
 
     /// <summary>Returns the job as it was when Hangfire decided to change its state.</summary>
-    public QueueJob? FindObserved(string jobId) => _observed.GetValueOrDefault(jobId) ?? Read(jobId);
+    public JobInfo? FindObserved(string jobId) => _observed.GetValueOrDefault(jobId) ?? Read(jobId);
 
     public override Dictionary<string, string>? GetAllEntriesFromHash(string key) => Recurring.Read(RecurringJobs.IdOf(key));
 
@@ -145,11 +146,11 @@ internal class StorageConnection(RaftQueueStorage storage) : JobStorageConnectio
 
     private LeasedJob? FindRunning(string jobId) => Leased?.JobId == jobId ? Leased : storage.Running.GetValueOrDefault(jobId);
 
-    private string StateNameOf(QueueJob job) => Blocking.Wait(() => Continuations.StateNameAsync(storage.Client, job));
+    private string StateNameOf(JobInfo job) => Blocking.Wait(() => Continuations.StateNameAsync(storage.Client, job));
 
-    private QueueJob? Read(string jobId)
+    private JobInfo? Read(string jobId)
     {
-        QueueJob? job = Blocking.Wait(() => storage.Client.GetJobAsync(jobId));
+        JobInfo? job = Blocking.Wait(() => storage.Client.GetJobAsync(jobId));
         if (job is not null)
             _observed[jobId] = job;
         return job;

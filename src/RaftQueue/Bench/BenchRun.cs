@@ -1,5 +1,5 @@
 using System.Text;
-using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Jobs;
 
 namespace RaftQueue.Bench;

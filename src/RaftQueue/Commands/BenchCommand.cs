@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using RaftQueue.Bench;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Jobs;
 using RaftQueue.Output;
 

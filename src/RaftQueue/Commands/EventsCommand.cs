@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using RaftQueue.Client;
+using RaftQueue.Client.Models;
 using RaftQueue.Output;
 
 namespace RaftQueue.Commands;

@@ -1,4 +1,5 @@
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Output;
 
 namespace RaftQueue.Commands;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Commands;
 

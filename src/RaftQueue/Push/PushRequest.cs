@@ -10,7 +10,7 @@ namespace RaftQueue.Push;
 /// <summary>The request for one attempt of a job, signed as version 1 of the Standard Webhooks specification describes.</summary>
 internal sealed class PushRequest : HttpRequestMessage
 {
-    public PushRequest(PushTarget target, Job job, DateTimeOffset now)
+    public PushRequest(PushTarget target, JobInfo job, DateTimeOffset now)
         : base(HttpMethod.Post, target.Url)
     {
         byte[] body = job.PayloadBytes ?? Encoding.UTF8.GetBytes(job.Payload?.Text ?? "null");

@@ -1,4 +1,4 @@
-using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Top;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Commands;
 using RaftQueue.Output;
 using Spectre.Console;
@@ -88,10 +89,10 @@ internal static class TopScreen
         return table;
     }
 
-    private static Table Running(IEnumerable<Job> jobs)
+    private static Table Running(IEnumerable<JobInfo> jobs)
     {
         Table table = New("WORKER", "QUEUE", "JOB", "ATTEMPT", "FOR");
-        foreach (Job job in jobs)
+        foreach (JobInfo job in jobs)
         {
             string time = job.StartedAt is { } start ? Durations.Approximate(DateTimeOffset.UtcNow - start) : "";
             table.AddRow(

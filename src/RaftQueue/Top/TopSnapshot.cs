@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Top;
@@ -10,7 +11,7 @@ namespace RaftQueue.Top;
 /// <param name="Cluster">
 /// The leader's view if it is reachable, because only the leader knows the progress of the other members.
 /// </param>
-internal sealed record TopSnapshot(IReadOnlyList<QueueRates> Queues, IReadOnlyList<Job> Running, ClusterInfo Cluster)
+internal sealed record TopSnapshot(IReadOnlyList<QueueRates> Queues, IReadOnlyList<JobInfo> Running, ClusterInfo Cluster)
 {
     public JsonObject ToJson() =>
         new JsonObject

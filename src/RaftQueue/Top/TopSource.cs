@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Commands;
 
 namespace RaftQueue.Top;
@@ -29,7 +30,7 @@ internal sealed class TopSource(ClientCommand run)
         ];
         _before = queues.ToDictionary(queue => queue.Name, StringComparer.Ordinal);
 
-        IEnumerable<Job> running = queues.Any(queue => queue.Counts.Leased > 0)
+        IEnumerable<JobInfo> running = queues.Any(queue => queue.Counts.Leased > 0)
             ? await run.Client.ListJobsAsync(Leased, includeContent: false).Take(MaxJobs).ToListAsync()
             : [];
         ClusterInfo cluster = await run.Client.GetClusterAsync();

@@ -33,7 +33,7 @@ internal sealed class AttemptFiles : IDisposable
     /// <summary>
     /// Returns the path of one of an attempt's files without creating it, or null if temporary files cannot be written.
     /// </summary>
-    public string? PathOf(Job job, string variable)
+    public string? PathOf(JobInfo job, string variable)
     {
         try
         {
@@ -48,7 +48,7 @@ internal sealed class AttemptFiles : IDisposable
 
     /// <summary>Reads an attempt's follow-up jobs. Returns an empty list if the command wrote no file.</summary>
     /// <exception cref="FormatException">The file contains an invalid job.</exception>
-    public async Task<IReadOnlyList<NewJob>> ReadFollowUpsAsync(Job job, string variable)
+    public async Task<IReadOnlyList<NewJob>> ReadFollowUpsAsync(JobInfo job, string variable)
     {
         var jobs = new List<NewJob>();
         if (!_directories.TryGetValue(KeyOf(job), out string? directory) || !File.Exists(Path.Combine(directory, variable)))
@@ -71,7 +71,7 @@ internal sealed class AttemptFiles : IDisposable
         return jobs;
     }
 
-    public void Delete(Job job) => Delete(KeyOf(job));
+    public void Delete(JobInfo job) => Delete(KeyOf(job));
 
     public void Dispose()
     {
@@ -79,7 +79,7 @@ internal sealed class AttemptFiles : IDisposable
             Delete(attempt);
     }
 
-    private static (string JobId, long Fence) KeyOf(Job job) => (job.Id, job.Lease!.Fence);
+    private static (string JobId, long Fence) KeyOf(JobInfo job) => (job.Id, job.Lease!.Fence);
 
     private void Delete((string JobId, long Fence) attempt)
     {

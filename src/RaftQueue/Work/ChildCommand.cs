@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
 using RaftQueue.Client;
+using RaftQueue.Client.Workers;
 using RaftQueue.Commands;
 using RaftQueue.Primitives;
 
@@ -37,7 +38,7 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, AttemptFiles f
     /// <exception cref="OperationCanceledException">The command and its descendants were terminated.</exception>
     public async Task<ChildResult> RunAsync(RunningJob running, string? statePath, CancellationToken cancellationToken)
     {
-        Job job = running.Job;
+        JobInfo job = running.Job;
         LineSplitter? log = sendsLogs ? new LineSplitter(line => running.Log(line)) : null;
         byte[] input = Input(job, out string placeholder);
         using Process process = Start(job, placeholder, statePath);
@@ -69,7 +70,7 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, AttemptFiles f
         return new ChildResult(process.ExitCode, output.ToArray(), output.IsTruncated, error.ToArray());
     }
 
-    private static byte[] Input(Job job, out string placeholder)
+    private static byte[] Input(JobInfo job, out string placeholder)
     {
         if (job.PayloadBytes is { } bytes)
         {
@@ -94,7 +95,7 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, AttemptFiles f
             || name.StartsWith("KESTREL:CERTIFICATES:", StringComparison.Ordinal);
     }
 
-    private Process Start(Job job, string placeholder, string? statePath)
+    private Process Start(JobInfo job, string placeholder, string? statePath)
     {
         string file = command[0].Replace("{}", placeholder, StringComparison.Ordinal);
         ProcessStartInfo start = Platform.IsLinux ? ProcessSession.Begin(file) : new ProcessStartInfo(file);

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Unicode;
 using RaftQueue.Client;
+using RaftQueue.Client.Workers;
 using RaftQueue.Output;
 
 namespace RaftQueue.Work;

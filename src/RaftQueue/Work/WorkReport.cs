@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
 using RaftQueue.Client;
+using RaftQueue.Client.Leases;
+using RaftQueue.Client.Workers;
 using RaftQueue.Output;
 
 namespace RaftQueue.Work;

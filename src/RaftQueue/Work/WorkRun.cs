@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Text;
 using RaftQueue.Client;
+using RaftQueue.Client.Workers;
 
 namespace RaftQueue.Work;
 
@@ -88,7 +89,7 @@ internal sealed class WorkRun(
         }
     }
 
-    private JobOutcome ToOutcome(Job job, ChildResult result)
+    private JobOutcome ToOutcome(JobInfo job, ChildResult result)
     {
         // A service manager may signal all processes of the service, including the command. That is not a failure of the job.
         if (stop.IsCancellationRequested && result.Exit is 130 or 143)

@@ -1,5 +1,6 @@
 using Confluent.Kafka;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Kafka.Tests;
 

@@ -1,6 +1,8 @@
 using System.Text.Json;
 using Confluent.Kafka;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
+using RaftQueue.Client.Leases;
 
 namespace RaftQueue.Kafka.Tests;
 
@@ -180,7 +182,7 @@ public sealed partial class RelayTests(TokenCluster cluster) : IClassFixture<Tok
         );
         for (int done = 0; done < count; )
         {
-            IReadOnlyList<Job> leased = await _client.LeaseAsync(
+            IReadOnlyList<JobInfo> leased = await _client.LeaseAsync(
                 new LeaseRequest([queue]) { MaxJobs = 50, Wait = TimeSpan.FromSeconds(5) }
             );
             ILookup<bool, string> tokens = leased

@@ -1,4 +1,5 @@
 using RaftQueue.Client;
+using RaftQueue.Client.Leases;
 
 namespace RaftQueue.Cli.Tests;
 
@@ -10,7 +11,7 @@ public sealed class BulkCommandTests(LocalCluster cluster) : IClassFixture<Local
     {
         using var client = new RaftQueueClient(cluster.Http(1));
         (await cluster.CommandAsync("enqueue", "outage", "1")).Ok();
-        Job job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["outage"])));
+        JobInfo job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["outage"])));
         await client.NackAsync(new Nack(job.Lease!.Token!) { Delay = TimeSpan.FromHours(1) });
         Assert.Contains("--retrying", (await cluster.CommandAsync("job", "retry", job.Id)).Error, StringComparison.Ordinal);
         Assert.Contains("--retrying", (await cluster.CommandAsync("jobs", "retry", "outage")).Error, StringComparison.Ordinal);

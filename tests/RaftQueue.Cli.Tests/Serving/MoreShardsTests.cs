@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftQueue.Client;
+using RaftQueue.Client.Models;
 
 namespace RaftQueue.Cli.Tests;
 

@@ -1,6 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
+using RaftQueue.Client.Leases;
+using RaftQueue.Client.Models;
 
 namespace RaftQueue.Cli.Tests;
 
@@ -16,7 +19,7 @@ internal sealed class SavedWork
     private readonly Dictionary<string, string> _shown = [];
     private EnqueuedJob _unique = null!;
     private EnqueuedJob _keyed = null!;
-    private Job _held = null!;
+    private JobInfo _held = null!;
     private string _lastEvent = "";
 
     public static async Task<SavedWork> CreateAsync(RaftQueueClient client)
@@ -33,7 +36,7 @@ internal sealed class SavedWork
         await client.PutScheduleAsync("saved", new NewSchedule(Queue) { Cron = "0 5 1 1 *", TimeZone = "Europe/Berlin" });
         for (int i = 0; i < 3; i++)
             await client.EnqueueAsync(Queue, Job($"{i}"));
-        IReadOnlyList<Job> leased = await client.LeaseAsync(new LeaseRequest([Queue]) { MaxJobs = 2 });
+        IReadOnlyList<JobInfo> leased = await client.LeaseAsync(new LeaseRequest([Queue]) { MaxJobs = 2 });
         await client.AckAsync(leased[0].Lease!.Token!, JsonText.FromString("done"));
         await client.NackAsync(new Nack(leased[1].Lease!.Token!, "broken") { Dead = true });
         await client.CancelAsync((await client.EnqueueAsync(Queue, Job("3"))).Id);
@@ -74,11 +77,11 @@ internal sealed class SavedWork
     {
         await using IAsyncEnumerator<JobEvent> events = copy.WatchAsync("watched", _lastEvent).GetAsyncEnumerator();
         Assert.True(await events.MoveNextAsync() && events.Current.IsGap);
-        Job? held = await copy.GetJobAsync(_held.Id);
+        JobInfo? held = await copy.GetJobAsync(_held.Id);
         Assert.True(held!.Version > _held.Version + 1_000_000);
         foreach (string path in s_paths)
             Assert.Equal(_shown[path], await ShowAsync(copy, path));
-        Job again = Assert.Single(await copy.LeaseAsync(new LeaseRequest(["held"]) { Wait = TimeSpan.FromSeconds(30) }));
+        JobInfo again = Assert.Single(await copy.LeaseAsync(new LeaseRequest(["held"]) { Wait = TimeSpan.FromSeconds(30) }));
         Assert.Equal((_held.Id, 2), (again.Id, again.Attempt));
         Assert.True(again.Lease!.Fence > _held.Lease!.Fence + 1_000_000);
         EnqueuedJob duplicate = await copy.EnqueueAsync(Queue, UniqueJob);

@@ -1,5 +1,3 @@
-using RaftQueue.Client;
-
 namespace RaftQueue.Testing.Tests;
 
 /// <summary>Tests that no step that was called is lost silently.</summary>

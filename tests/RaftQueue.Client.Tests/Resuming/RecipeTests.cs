@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 
@@ -71,7 +70,7 @@ public sealed class RecipeTests : IAsyncLifetime
     {
         public async Task HandleAsync(Reminder job, JobContext context, CancellationToken cancellationToken)
         {
-            Job? approval = await context.Client.GetJobAsync(job.ApprovalId, cancellationToken: cancellationToken);
+            JobInfo? approval = await context.Client.GetJobAsync(job.ApprovalId, cancellationToken: cancellationToken);
             if (approval?.State == JobState.Blocked)
                 await mailer.SendAsync($"Please approve {job.ExpenseId}");
         }
@@ -213,7 +212,7 @@ public sealed class RecipeTests : IAsyncLifetime
             UniqueKey = key,
             States = [JobState.Blocked],
         };
-        Job open = await Queue.Client.ListJobsAsync(filter).SingleAsync();
+        JobInfo open = await Queue.Client.ListJobsAsync(filter).SingleAsync();
         await Queue.Client.CompleteAsync(open.Id);
         await Queue.RunDueJobsAsync();
     }

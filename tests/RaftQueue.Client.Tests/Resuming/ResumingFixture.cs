@@ -1,5 +1,4 @@
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 
@@ -14,7 +13,7 @@ public abstract class ResumingFixture(IJobMiddleware? middleware = null) : Queue
     /// <summary>Gets the names of the steps whose bodies have run.</summary>
     protected List<string> Ran { get; } = [];
 
-    protected Job Parent => Queue.Jobs.Last(job => job.Payload?.Text == "0");
+    protected JobInfo Parent => Queue.Jobs.Last(job => job.Payload?.Text == "0");
 
     protected async Task RunAsync(Func<Task> handle)
     {

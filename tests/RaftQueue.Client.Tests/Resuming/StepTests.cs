@@ -1,5 +1,4 @@
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 
@@ -64,7 +63,7 @@ public sealed class StepTests : QueueFixture
         Handle = (_, context, _) => Parallel.ForAsync(0, 20, async (i, token) =>
             {
                 await context.StepAsync($"s{i}", () => Task.FromResult(i));
-                Job? job = await Client.GetJobAsync(context.Job.Id, cancellationToken: token);
+                JobInfo? job = await Client.GetJobAsync(context.Job.Id, cancellationToken: token);
                 Assert.Contains($"\"s{i}\":{i}", job!.ResumeState?.Text, StringComparison.Ordinal);
             });
         await EnqueueAndRunAsync();
@@ -108,10 +107,10 @@ public sealed class StepTests : QueueFixture
     {
         Handle = async (_, context, _) => await context.StepAsync($"{await Run("handler", 1)}", () => Run("a", 1));
         await Client.EnqueueAsync("work", 1);
-        Job leased = Assert.Single(await Client.LeaseAsync(new LeaseRequest(["work"])));
+        JobInfo leased = Assert.Single(await Client.LeaseAsync(new LeaseRequest(["work"])));
         await Client.ReleaseAsync(new Release(leased.Lease!.Token!) { ResumeState = JsonText.Parse(state) });
         await Queue.RunDueJobsAsync();
-        Job job = Queue.Jobs[0];
+        JobInfo job = Queue.Jobs[0];
         Assert.Equal((JobState.Scheduled, 0, state), (job.State, job.Attempt, job.ResumeState?.Text));
         Assert.Empty(_ran);
     }
@@ -123,7 +122,7 @@ public sealed class StepTests : QueueFixture
     {
         Handle = (_, context, _) => context.StepAsync("a", () => Run("a", 1));
         string id = (await Client.EnqueueAsync("work", 1)).Id;
-        Job leased = Assert.Single(await Client.LeaseAsync(new LeaseRequest(["work"])));
+        JobInfo leased = Assert.Single(await Client.LeaseAsync(new LeaseRequest(["work"])));
         await Client.ReleaseAsync(new Release(leased.Lease!.Token!) { ResumeState = JsonText.Parse(state) });
         await Queue.RunDueJobsAsync();
         Assert.Equal((JobState.Dead, state), (Queue.Jobs[0].State, Queue.Jobs[0].ResumeState?.Text));

@@ -133,7 +133,7 @@ public sealed class WaitRuleTests : ResumingFixture
     {
         Handle = (_, _, _) => Task.CompletedTask;
         await Client.EnqueueAsync("work", 0);
-        Job leased = Assert.Single(await Client.LeaseAsync(new LeaseRequest(["work"])));
+        JobInfo leased = Assert.Single(await Client.LeaseAsync(new LeaseRequest(["work"])));
         await Client.ReleaseAsync(new Release(leased.Lease!.Token!) { ResumeState = JsonText.Parse("""{"waits":7}""") });
         await Queue.RunDueJobsAsync();
         Assert.Equal((JobState.Scheduled, """{"waits":7}"""), (Parent.State, Parent.ResumeState?.Text));

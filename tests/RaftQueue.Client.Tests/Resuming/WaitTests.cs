@@ -1,5 +1,4 @@
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 
@@ -17,7 +16,7 @@ public sealed class WaitTests : QueueFixture
     private WaitTests(Middleware middleware)
         : base(middleware) => _middleware = middleware;
 
-    private Job Parent => Queue.Jobs.Single(job => job.Payload?.Text == "0");
+    private JobInfo Parent => Queue.Jobs.Single(job => job.Payload?.Text == "0");
 
     [Fact]
     public async Task EachWaitReturnsItsOwnChildrenAndUsesNoAttempt()
@@ -94,7 +93,7 @@ public sealed class WaitTests : QueueFixture
         });
         Assert.Equal((state, result), (outcome?.State, outcome?.Result?.Text));
         Assert.Equal((error is null ? null : "external", error), (outcome?.Reason, outcome?.Error));
-        Job external = await Client.ListJobsAsync(new JobFilter { Queue = "events" }).SingleAsync();
+        JobInfo external = await Client.ListJobsAsync(new JobFilter { Queue = "events" }).SingleAsync();
         Assert.Equal((true, error), (external.External, external.Error));
     }
 

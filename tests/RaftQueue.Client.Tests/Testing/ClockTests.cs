@@ -144,7 +144,7 @@ public sealed class ClockTests : QueueFixture
     public async Task AWaitingRequestSeesTheClockAdvance()
     {
         await Client.EnqueueAsync("work", 1, new NewJob { Delay = TimeSpan.FromDays(1) });
-        Task<IReadOnlyList<Job>> waiting = Client.LeaseAsync(new LeaseRequest(["work"]) { Wait = TimeSpan.FromMinutes(1) });
+        Task<IReadOnlyList<JobInfo>> waiting = Client.LeaseAsync(new LeaseRequest(["work"]) { Wait = TimeSpan.FromMinutes(1) });
         Assert.Equal([JobState.Scheduled], States);
         Clock.Advance(TimeSpan.FromDays(1));
         Assert.Equal(Start.AddDays(1), Assert.Single(await waiting).StartedAt);

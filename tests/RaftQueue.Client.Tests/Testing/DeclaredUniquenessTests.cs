@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.DependencyInjection;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 using RaftQueue.Outbox;
 
 namespace RaftQueue.Testing.Tests;
@@ -62,7 +61,7 @@ public sealed class DeclaredUniquenessTests : QueueFixture
     public async Task AUniqueJobCanBeItsOwnFollowUp()
     {
         await Client.EnqueueAsync(new Scan(1));
-        Job job = Assert.Single(await Client.LeaseAsync(new LeaseRequest(["scans"])));
+        JobInfo job = Assert.Single(await Client.LeaseAsync(new LeaseRequest(["scans"])));
         await Client.AckAsync(new Ack(job.Lease!.Token!) { Then = [NewJob.Of(new Scan(1)) with { Queue = "scans" }] });
         Assert.Equal([JobState.Succeeded, JobState.Ready], States);
     }

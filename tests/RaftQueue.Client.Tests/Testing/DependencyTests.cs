@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 
@@ -70,7 +69,7 @@ public sealed class DependencyTests : IDisposable
         Assert.Equal([JobState.Ready, JobState.Ready, JobState.Blocked], Queue.Jobs.Select(job => job.State));
         Assert.Equal([true, true], Queue.Jobs[2].Dependencies.Select(part => part.IsPending));
         Assert.Equal(3, await Queue.RunDueJobsAsync());
-        Job done = (await Queue.Client.GetJobAsync(whole.Id))!;
+        JobInfo done = (await Queue.Client.GetJobAsync(whole.Id))!;
         Assert.Equal((queue, JobState.Succeeded, "[3,4]"), (done.Queue, done.State, done.Result?.Text));
     }
 

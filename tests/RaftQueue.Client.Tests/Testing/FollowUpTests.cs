@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 
@@ -78,7 +77,7 @@ public sealed class FollowUpTests
     [InlineData("throw", 1, JobState.Dead, "apologies")]
     public async Task TheOutcomeSelectsTheFollowUps(string ending, int maxAttempts, JobState state, string queues)
     {
-        (Job job, string followUps) = await RunAsync(new Order(ending), maxAttempts);
+        (JobInfo job, string followUps) = await RunAsync(new Order(ending), maxAttempts);
         Assert.Equal((state, queues), (job.State, followUps));
     }
 
@@ -87,7 +86,7 @@ public sealed class FollowUpTests
     [InlineData(1, JobState.Dead, "apologies")]
     public async Task AnInvalidFollowUpIsFatalButAMiddlewareErrorIsNot(int maxAttempts, JobState state, string queues)
     {
-        (Job job, string followUps) = await RunAsync(new Order("done", Rejected: "parcels"), maxAttempts);
+        (JobInfo job, string followUps) = await RunAsync(new Order("done", Rejected: "parcels"), maxAttempts);
         Assert.Equal((JobState.Dead, "apologies"), (job.State, followUps));
         (job, followUps) = await RunAsync(new Order("done"), maxAttempts, new RejectingMiddleware("parcels"));
         Assert.Equal((state, queues), (job.State, followUps));
@@ -96,7 +95,7 @@ public sealed class FollowUpTests
     [Fact]
     public async Task ARejectedFollowUpDoesNotReviveADeadJob()
     {
-        (Job job, string followUps) = await RunAsync(new Order("dead", Rejected: "apologies"), maxAttempts: 2);
+        (JobInfo job, string followUps) = await RunAsync(new Order("dead", Rejected: "apologies"), maxAttempts: 2);
         Assert.Equal((JobState.Dead, ""), (job.State, followUps));
         Assert.Matches("(?s)job_not_found.*card declined", job.Error);
         (job, followUps) = await RunAsync(new Order("dead"), maxAttempts: 2, new RejectingMiddleware("apologies"));
@@ -117,7 +116,7 @@ public sealed class FollowUpTests
         Assert.Equal(queues, (await RunAsync(new Order(ending), maxAttempts: 1, new RetryMiddleware(calls, rethrows))).FollowUps);
 
     /// <summary>Runs one attempt. Returns the job, and the queues of its follow-up jobs.</summary>
-    private static async Task<(Job Job, string FollowUps)> RunAsync(
+    private static async Task<(JobInfo Job, string FollowUps)> RunAsync(
         Order order,
         int maxAttempts,
         IJobMiddleware? middleware = null

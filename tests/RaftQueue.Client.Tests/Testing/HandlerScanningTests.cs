@@ -60,7 +60,7 @@ public sealed class HandlerScanningTests
     {
         var error = Assert.Throws<ArgumentException>(() => new ServiceCollection().AddJobHandlers(Shop));
         Assert.Contains("Counter has no queue", error.Message, StringComparison.Ordinal);
-        Assert.Throws<ArgumentException>(() => new ServiceCollection().AddJobHandlers(typeof(Job).Assembly));
+        Assert.Throws<ArgumentException>(() => new ServiceCollection().AddJobHandlers(typeof(JobInfo).Assembly));
     }
 
     private sealed class FakeAssembly(params Type[] types) : Assembly

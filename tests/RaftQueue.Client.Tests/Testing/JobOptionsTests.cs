@@ -3,7 +3,6 @@ using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 
@@ -66,7 +65,7 @@ public sealed class JobOptionsTests : QueueFixture
         await Client.PauseAsync("mail");
         await Queue.RunDueJobsAsync();
 
-        Job[] mails = [.. Queue.Jobs.Where(job => job.Queue != "work")];
+        JobInfo[] mails = [.. Queue.Jobs.Where(job => job.Queue != "work")];
         Assert.Equal(
             Enumerable.Repeat(("mail", 3, "smtp"), 13),
             mails.Select(job => (job.Queue, job.MaxAttempts, job.Limits[0]))
@@ -105,7 +104,7 @@ public sealed class JobOptionsTests : QueueFixture
         await Client.EnqueueAsync(new SlowDigest(), new NewJob { Priority = 1 });
         await Client.EnqueueAsync(new CappedDigest());
         List<int> halfHours = [];
-        foreach (Job job in await Client.LeaseAsync(new LeaseRequest(["mail"]) { MaxJobs = 3 }))
+        foreach (JobInfo job in await Client.LeaseAsync(new LeaseRequest(["mail"]) { MaxJobs = 3 }))
         {
             await Client.NackAsync(new Nack(job.Lease!.Token!, "failed"));
             halfHours.Add((int)((await Client.GetJobAsync(job.Id))!.RunAt!.Value - Start).TotalMinutes / 30);

@@ -4,7 +4,6 @@ using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 

@@ -16,7 +16,7 @@ public sealed class ManyJobsTests : QueueFixture
     {
         Mail[] mails = [.. Enumerable.Range(0, 1100).Select(i => i % 100 == 1 ? new UrgentMail(i) : new Mail(i))];
         IReadOnlyList<EnqueuedJob> results = await Client.EnqueueManyAsync(mails);
-        Dictionary<string, Job> jobs = Queue.Jobs.ToDictionary(job => job.Id, StringComparer.Ordinal);
+        Dictionary<string, JobInfo> jobs = Queue.Jobs.ToDictionary(job => job.Id, StringComparer.Ordinal);
         Assert.Equal(Enumerable.Range(0, 1100), results.Select(result => Client.ReadPayload<Mail>(jobs[result.Id]).Number));
         Assert.Equal(mails.OfType<UrgentMail>(), Queue.Payloads<UrgentMail>("urgent"));
         Assert.Empty(await Client.EnqueueManyAsync<Mail>([]));

@@ -47,7 +47,7 @@ public sealed class PermanentFailureTests : QueueFixture
         await Queue.RunDueJobsAsync();
         if (!dies)
             await Client.ChangeJobsAsync(new JobFilter { Queue = "work" }, BulkAction.Move, destination: "failed");
-        Job job = (await Client.GetJobAsync(enqueued.Id))!;
+        JobInfo job = (await Client.GetJobAsync(enqueued.Id))!;
         Assert.Equal((JobState.Cancelled, "failed", dies), (job.State, job.MovedTo?.Queue, job.HasFailed));
         Assert.Contains("negative", job.Error, StringComparison.Ordinal);
     }

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 

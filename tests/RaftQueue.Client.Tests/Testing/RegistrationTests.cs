@@ -5,7 +5,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Time.Testing;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 
@@ -36,7 +35,7 @@ public sealed class TestQueueTests
         public async Task HandleAsync(Export job, JobContext context, CancellationToken cancellationToken)
         {
             context.Progress = JsonText.From(50);
-            Job? seen = await queue.Client.GetJobAsync(context.Job.Id, cancellationToken: cancellationToken);
+            JobInfo? seen = await queue.Client.GetJobAsync(context.Job.Id, cancellationToken: cancellationToken);
             context.Outcome = JobOutcome.Done(seen!.Progress);
         }
     }

@@ -3,7 +3,6 @@ using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
-using RaftQueue.Extensions.Hosting;
 using RaftQueue.Testing;
 using RaftQueue.Testing.Tests;
 

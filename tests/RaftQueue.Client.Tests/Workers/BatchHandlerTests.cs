@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using RaftQueue.Extensions.Hosting;
 using RaftQueue.Testing;
 
 namespace RaftQueue.Client.Tests;
@@ -13,7 +12,7 @@ public sealed class BatchHandlerTests
     private static readonly WorkerOptions Draining = new() { Queues = ["q"], StopWhenEmpty = true };
     private static readonly BatchHandlerOptions OnlyWhenFull = new() { MaxSize = 3, MaxWait = TimeSpan.FromDays(1) };
 
-    private static readonly Job FirstAttempt = new()
+    private static readonly JobInfo FirstAttempt = new()
     {
         Id = "job",
         Queue = "q",

@@ -1,4 +1,5 @@
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Hangfire.Tests;
 
@@ -38,9 +39,9 @@ public sealed class Cluster : IAsyncLifetime
             Token = (await Admin.CreateTokenAsync(token)).Secret,
         };
 
-    public async Task<Job> WaitForAsync(string id, Func<Job, bool> condition)
+    public async Task<JobInfo> WaitForAsync(string id, Func<JobInfo, bool> condition)
     {
-        Job? job = null;
+        JobInfo? job = null;
         await Eventually.TrueAsync(async () => (job = await Admin.GetJobAsync(id)) is not null && condition(job));
         return job!;
     }

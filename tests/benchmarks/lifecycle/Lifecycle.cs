@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using RaftQueue.Client;
+using RaftQueue.Client.Workers;
 
 namespace RaftQueue.Benchmarks;
 

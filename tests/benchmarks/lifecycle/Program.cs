@@ -1,6 +1,7 @@
 using System.Globalization;
 using RaftQueue.Benchmarks;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 
 // Measures the job lifecycle through the .NET client against a running cluster, and prints one line of JSON:
 //   dotnet run -c Release --project tests/benchmarks/lifecycle -- http://127.0.0.1:8001 WARM_UP_SECONDS SECONDS [leader|follower]

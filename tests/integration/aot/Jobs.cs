@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace AotWorker;
 

@@ -17,7 +17,7 @@ await host.StartAsync();
 RaftQueueClient queue = host.Services.GetRequiredService<RaftQueueClient>();
 EnqueuedJob crop = await queue.EnqueueAsync<Resize>(new Crop("a.png", 64), new NewJob { Keep = TimeSpan.FromHours(1) });
 await queue.ContinueWithAsync(crop.Id, new Notify("continued"));
-Job job;
+JobInfo job;
 do
 {
     job = (await queue.GetJobAsync(crop.Id, wait: TimeSpan.FromSeconds(30)))!;

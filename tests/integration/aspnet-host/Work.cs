@@ -1,4 +1,4 @@
-using RaftQueue.Extensions.Hosting;
+using RaftQueue.Client;
 
 namespace WebHost;
 

@@ -24,7 +24,6 @@ CSHARP_TYPE = re.compile(r"^(?:\[.*\]\s)*public (?:.*[;}](?: *//.*)?$|(?s:.*?)^}
 def csharp(code: str, directory: Path) -> list[str]:
     parts = [
         "using RaftQueue.Client;",
-        "using RaftQueue.Extensions.Hosting;",
         *CSHARP_USING.findall(code),
         "var builder = Host.CreateApplicationBuilder(args);",
         'builder.AddRaftQueueClient("queue");',

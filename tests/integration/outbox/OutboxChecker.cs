@@ -1,5 +1,6 @@
 using System.Data.Common;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Orders;
 

@@ -1,7 +1,6 @@
 // Uses the released RaftQueue.Testing package. A cron schedule and a named limit reach the bundled server and its dependencies.
 using Microsoft.Extensions.DependencyInjection;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 using RaftQueue.Testing;
 
 await using ServiceProvider services = new ServiceCollection()

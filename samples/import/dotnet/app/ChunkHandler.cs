@@ -1,6 +1,5 @@
 using System.Globalization;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace Imports;
 

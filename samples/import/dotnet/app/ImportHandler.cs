@@ -1,6 +1,6 @@
 using System.Globalization;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
+using RaftQueue.Client.Models;
 
 namespace Imports;
 

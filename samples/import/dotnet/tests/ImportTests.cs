@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Testing;
 using Xunit;
 
@@ -26,7 +27,7 @@ public sealed class ImportTests : IDisposable
         _queue = _services.GetRequiredService<TestQueue>();
     }
 
-    private Job Import => _queue.Jobs.Single(job => job.Type == "import");
+    private JobInfo Import => _queue.Jobs.Single(job => job.Type == "import");
 
     public void Dispose()
     {
@@ -40,7 +41,7 @@ public sealed class ImportTests : IDisposable
         await StartImportAsync();
         _clock.Advance(TimeSpan.FromDays(6));
         var filter = new JobFilter { Queue = "imports-approvals", UniqueKey = Import.Id };
-        Job approval = await _queue.Client.ListJobsAsync(filter).SingleAsync();
+        JobInfo approval = await _queue.Client.ListJobsAsync(filter).SingleAsync();
         await _queue.Client.CompleteAsync(approval.Id, JsonText.From(new Approval("ada")));
 
         Assert.Equal(1, await _queue.RunDueJobsAsync());

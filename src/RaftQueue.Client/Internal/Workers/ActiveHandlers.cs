@@ -7,10 +7,10 @@ namespace RaftQueue.Client;
 internal static class ActiveHandlers
 {
     private static readonly Lock Gate = new();
-    private static readonly Dictionary<Key, Job> Jobs = [];
+    private static readonly Dictionary<Key, JobInfo> Jobs = [];
 
     /// <summary>Returns false if a handler of the job is running. Otherwise <see cref="Remove"/> must follow.</summary>
-    public static bool TryAdd(RaftQueueClient client, Job job)
+    public static bool TryAdd(RaftQueueClient client, JobInfo job)
     {
         lock (Gate)
             return Jobs.TryAdd(new Key(client, job.Id), job);
@@ -22,7 +22,7 @@ internal static class ActiveHandlers
             Jobs.Remove(new Key(client, jobId));
     }
 
-    public static Job[] JobsOf(RaftQueueClient client)
+    public static JobInfo[] JobsOf(RaftQueueClient client)
     {
         lock (Gate)
             return [.. Jobs.Where(entry => entry.Key.Client == client).Select(entry => entry.Value)];

@@ -15,10 +15,10 @@ internal sealed partial class JobRun
     private TaskCompletionSource? _handlerEnded;
     private volatile bool _hasStarted;
 
-    public static Job[] StuckJobsOf(RaftQueueClient client) =>
+    public static JobInfo[] StuckJobsOf(RaftQueueClient client) =>
         [.. Stuck.Values.Distinct().Where(run => run._client == client).Select(run => run.RunningJob.Job)];
 
-    public static Job[] StuckJobsOf(WorkerOptions options) =>
+    public static JobInfo[] StuckJobsOf(WorkerOptions options) =>
         [.. Stuck.Values.Distinct().Where(run => ReferenceEquals(run._options, options)).Select(run => run.RunningJob.Job)];
 
     public void OnStarting() => _hasStarted = true;

@@ -89,7 +89,7 @@ internal sealed partial class JobRunner
     /// </summary>
     private async Task PostponeAsync(JobRun run, LeaseResult result)
     {
-        Job waiting = run.RunningJob.Job;
+        JobInfo waiting = run.RunningJob.Job;
         bool isFirst = !run.IsPostponed && slots?.OnPostponed(waiting.Queue) != false;
         run.IsPostponed = true;
         if (isFirst)

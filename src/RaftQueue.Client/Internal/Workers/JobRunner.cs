@@ -56,14 +56,14 @@ internal sealed partial class JobRunner(
     /// Starts to keep the leases of one lease response. Call this on the thread that received the response, because a thread of
     /// the pool may not become available before the leases expire.
     /// </summary>
-    public JobRun[] Keep(IReadOnlyList<Job> jobs)
+    public JobRun[] Keep(IReadOnlyList<JobInfo> jobs)
     {
         if (jobs.Any(job => job.Lease?.Token is null))
             throw new RaftQueueException("bad_reply", "The server returned a leased job without a lease.");
         CancellationToken flushBatch = slots is null ? new CancellationToken(canceled: true) : ended;
         return [.. jobs.Select(job => new JobRun(ForHandler(job), client, options, KeeperOf(job), abortToken))];
 
-        RunningJob ForHandler(Job job) =>
+        RunningJob ForHandler(JobInfo job) =>
             new(job, job.Lease!.Token!)
             {
                 FlushBatch = flushBatch,
@@ -75,7 +75,7 @@ internal sealed partial class JobRunner(
     /// <summary>Runs a job that has been given a slot.</summary>
     public void Start(JobRun run) => _ = RunAsync(run);
 
-    private LeaseKeeper KeeperOf(Job job) =>
+    private LeaseKeeper KeeperOf(JobInfo job) =>
         CollectionsMarshal.GetValueRefOrAddDefault(_keepers, job.Queue, out _) ??= new LeaseKeeper(client);
 
     /// <summary>

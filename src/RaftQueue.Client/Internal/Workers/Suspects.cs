@@ -12,7 +12,7 @@ internal static class Suspects
     private static volatile JobRun? _current;
 
     /// <summary>An attempt that exceeds its timeout is <c>failed</c>, not <c>expired</c>.</summary>
-    public static bool Includes(Job job) =>
+    public static bool Includes(JobInfo job) =>
         job.Failures >= 2
         && job.Attempts.Where(attempt => attempt.Outcome is not ("running" or "released")).ToArray()
             is [.., { Outcome: "expired" }, { Outcome: "expired" }];

@@ -14,7 +14,7 @@ internal sealed class UnknownJobs(WorkerOptions options)
     /// Returns half the time since the job was first released, between one second and five minutes, so that the delay starts
     /// short and grows while no worker handles the job.
     /// </summary>
-    public static TimeSpan GetReleaseDelay(Job job)
+    public static TimeSpan GetReleaseDelay(JobInfo job)
     {
         DateTimeOffset[] starts =
         [
@@ -28,7 +28,7 @@ internal sealed class UnknownJobs(WorkerOptions options)
     }
 
     /// <summary>Returns the release of a job whose state has an unknown format, or null. Reports one job per queue.</summary>
-    public JobOutcome? ReleaseIfUnreadable(Job job)
+    public JobOutcome? ReleaseIfUnreadable(JobInfo job)
     {
         if (job.ResumeState is null || options.AcceptsAnyState || ResumeDocument.Parse(job) is not null)
             return null;

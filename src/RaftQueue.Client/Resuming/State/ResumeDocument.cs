@@ -49,11 +49,11 @@ internal sealed record ResumeDocument
     public bool HasStepOutcomes => !Steps.Entries.IsEmpty || !Failures.Entries.IsEmpty;
 
     /// <summary>Returns the document of a leased job, or null if it is unreadable or the job lacks a wait's jobs.</summary>
-    public static ResumeDocument? Of(Job job) =>
+    public static ResumeDocument? Of(JobInfo job) =>
         Parse(job) is { } document && document.Waits.Entries.TrueForAll(wait => wait.Value.IsWithin(job)) ? document : null;
 
     /// <summary>Returns null if the job's state has an unknown format.</summary>
-    public static ResumeDocument? Parse(Job job)
+    public static ResumeDocument? Parse(JobInfo job)
     {
         if (job.ResumeState is not { IsNull: false } stored)
             return new ResumeDocument();

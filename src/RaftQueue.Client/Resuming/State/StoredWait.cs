@@ -1,6 +1,6 @@
 namespace RaftQueue.Client;
 
-/// <summary>A wait in a <see cref="ResumeDocument"/>: its range in <see cref="Job.Dependencies"/>.</summary>
+/// <summary>A wait in a <see cref="ResumeDocument"/>: its range in <see cref="JobInfo.Dependencies"/>.</summary>
 /// <param name="Digest">The <see cref="ChildDigest"/>, unless a function built the list or the wait is for an event.</param>
 /// <param name="Failed">The jobs that were "dead" or "cancelled" when the wait returned, by their index within the wait.</param>
 /// <param name="Reason">The reason of a failed event.</param>
@@ -20,7 +20,7 @@ internal sealed record StoredWait(
 {
     public bool IsValid() => First >= 0 && Count >= 0 && Failed?.Values.All(state => state is "dead" or "cancelled") != false;
 
-    public bool IsWithin(Job job) => (long)First + Count <= job.Dependencies.Count;
+    public bool IsWithin(JobInfo job) => (long)First + Count <= job.Dependencies.Count;
 
     /// <summary>Returns this wait with the failures among its jobs, or null if none of them is new.</summary>
     public StoredWait? WithNewFailures(JobDependency[] jobs, bool isEvent)

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using RaftQueue.Client;
+using RaftQueue.Client.Models;
 using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
@@ -100,7 +101,7 @@ internal static class JobCommand
     private static Command BuildChange(
         string name,
         string description,
-        Func<ClientCommand, string, Task<Job?>> change,
+        Func<ClientCommand, string, Task<JobInfo?>> change,
         params Symbol[] more
     )
     {
@@ -111,11 +112,11 @@ internal static class JobCommand
     }
 
     /// <summary>Prints a job that has just been changed, or an error if it is null because the job does not exist.</summary>
-    internal static async Task<int> ConfirmAsync(ClientCommand run, string id, Job? job)
+    internal static async Task<int> ConfirmAsync(ClientCommand run, string id, JobInfo? job)
     {
         if (job is null)
             return NotFound(id);
-        return await run.ConfirmAsync($"v1/jobs/{job.Id}", job, ClientJson.Default.Job, static now =>
+        return await run.ConfirmAsync($"v1/jobs/{job.Id}", job, ClientJson.Default.JobInfo, static now =>
             Console.Out.WriteLine(
                 $"{now.Id} {(now.CancelRequested && !now.IsFinished ? "cancellation requested" : StateName(now.State))}"
             )
@@ -139,8 +140,8 @@ internal static class JobCommand
         {
             string query = wait > TimeSpan.Zero ? $"?waitMs={(long)wait.TotalMilliseconds}" : "";
             using JsonDocument response = await run.Client.GetJsonAsync($"v1/jobs/{Uri.EscapeDataString(id)}{query}", wait);
-            run.Show(response, ClientJson.Default.Job, Write);
-            return wait > TimeSpan.Zero && response.Deserialize(ClientJson.Default.Job) is { HasFailed: true } job
+            run.Show(response, ClientJson.Default.JobInfo, Write);
+            return wait > TimeSpan.Zero && response.Deserialize(ClientJson.Default.JobInfo) is { HasFailed: true } job
                 ? ExitCode.Fail($"job {id} has failed: {job.Error ?? job.Reason}")
                 : ExitCode.Success;
         }
@@ -152,7 +153,7 @@ internal static class JobCommand
 
     internal static int NotFound(string id) => ExitCode.Fail($"there is no job {id}.");
 
-    private static void Write(Job job)
+    private static void Write(JobInfo job)
     {
         foreach ((string name, string? value) in Fields(job))
         {
@@ -172,7 +173,7 @@ internal static class JobCommand
         }
     }
 
-    private static (string Name, string? Value)[] Fields(Job job) =>
+    private static (string Name, string? Value)[] Fields(JobInfo job) =>
         [
             ("id", job.Id),
             ("queue", job.Queue),
@@ -225,10 +226,10 @@ internal static class JobCommand
             ),
         ];
 
-    private static string AwaitedEvent(Job job) =>
+    private static string AwaitedEvent(JobInfo job) =>
         $"an event ('raftqueue job complete {job.Id}')" + (job.ExpiresAt is { } end ? $" until {Times.Text(end)}" : "");
 
-    private static bool IsAwaited(Job job, JobDependency other) => other.IsPending && job.State == JobState.Blocked;
+    private static bool IsAwaited(JobInfo job, JobDependency other) => other.IsPending && job.State == JobState.Blocked;
 
     /// <summary>
     /// Formats a list of job ids, or returns null if it is empty. Only the first ids are shown, because there may be ten

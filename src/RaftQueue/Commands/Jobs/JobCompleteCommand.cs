@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
@@ -62,7 +63,7 @@ internal static class JobCompleteCommand
         };
         if (id is null)
             return ExitCode.Failed;
-        Job? job = error is null
+        JobInfo? job = error is null
             ? await run.Client.CompleteAsync(id, result)
             : await run.Client.CompleteWithErrorAsync(id, error);
         return await JobCommand.ConfirmAsync(run, id, job);
@@ -99,7 +100,7 @@ internal static class JobCompleteCommand
             return null;
         }
 
-        Job? newest = await client.ListJobsAsync(filter, newestFirst: true).FirstOrDefaultAsync(job => job.External);
+        JobInfo? newest = await client.ListJobsAsync(filter, newestFirst: true).FirstOrDefaultAsync(job => job.External);
         if (newest is null)
             Colored.WriteError($"queue {queue} has no external job with the unique key {key}.");
         else if (newest.IsFinished)

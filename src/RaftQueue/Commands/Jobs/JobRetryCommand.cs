@@ -37,7 +37,7 @@ internal static class JobRetryCommand
         return await JobCommand.ConfirmAsync(run, id, await run.Client.RetryAsync(id));
     }
 
-    private static async Task<int> RetryFromAsync(ClientCommand run, Job job, string step)
+    private static async Task<int> RetryFromAsync(ClientCommand run, JobInfo job, string step)
     {
         if (job.MovedTo is { } moved)
             return Reject($"It was moved, and is now job {moved.Id}.");

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Text.Json;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Output;
 using RaftQueue.Work;
 
@@ -221,7 +222,7 @@ internal sealed class JobsCommand
             if (run.IsJson)
                 JsonLine.Write(job);
             else
-                Add(table, job.Deserialize(ClientJson.Default.Job)!);
+                Add(table, job.Deserialize(ClientJson.Default.JobInfo)!);
         }
 
         if (!run.IsJson)
@@ -231,7 +232,7 @@ internal sealed class JobsCommand
         return ExitCode.Success;
     }
 
-    private static void Add(TextTable table, Job job) =>
+    private static void Add(TextTable table, JobInfo job) =>
         table.Add(
             job.Id,
             job.Queue,

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
@@ -84,13 +85,13 @@ internal static class LimitsCommand
         var filter = new JobFilter { HoldsLimit = name };
         if (run.Parsed.GetValue(Queue) is { } queue)
             filter = queue.Length > 0 ? filter with { Queue = queue } : throw new UsageException("the queue must not be empty.");
-        List<Job> holders = await run.Client.ListJobsAsync(filter, includeContent: false).ToListAsync();
+        List<JobInfo> holders = await run.Client.ListJobsAsync(filter, includeContent: false).ToListAsync();
         if (holders.Count == 0)
             Console.Error.WriteLine($"raftqueue: no running job holds a permit of {name}.");
-        foreach (Job holder in holders)
+        foreach (JobInfo holder in holders)
         {
             if (await TryCancelAsync(run, holder.Id) is { } cancelled)
-                await run.ConfirmAsync($"v1/jobs/{cancelled.Id}", cancelled, ClientJson.Default.Job, static job =>
+                await run.ConfirmAsync($"v1/jobs/{cancelled.Id}", cancelled, ClientJson.Default.JobInfo, static job =>
                     Console.Out.WriteLine($"Cancelled {job.Id} in {job.Queue}.")
                 );
             else
@@ -101,7 +102,7 @@ internal static class LimitsCommand
     }
 
     /// <summary>Returns null if the job has finished or was deleted since it was listed.</summary>
-    private static async Task<Job?> TryCancelAsync(ClientCommand run, string id)
+    private static async Task<JobInfo?> TryCancelAsync(ClientCommand run, string id)
     {
         try
         {

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Commands;
 

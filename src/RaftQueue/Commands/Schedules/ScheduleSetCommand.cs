@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftQueue.Client;
+using RaftQueue.Client.Models;
 
 namespace RaftQueue.Commands;
 

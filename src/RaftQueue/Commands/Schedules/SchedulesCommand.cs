@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using RaftQueue.Client;
+using RaftQueue.Client.Models;
 using RaftQueue.Output;
 
 namespace RaftQueue.Commands;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Output;
 
 namespace RaftQueue.Commands;

@@ -2,6 +2,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using RaftQueue.Client;
+using RaftQueue.Client.Workers;
 
 using var client = new RaftQueueClient(new Uri(args[0]));
 while (await Console.In.ReadLineAsync() is { } line)

@@ -1,5 +1,8 @@
 using System.Text;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
+using RaftQueue.Client.Leases;
+using RaftQueue.Client.Workers;
 
 namespace RaftQueue.Competitors;
 
@@ -36,7 +39,7 @@ internal sealed class RaftQueuePeer(RaftQueueClient client, HttpClient http, str
 
     public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs)
     {
-        IReadOnlyList<Job> jobs = await client.LeaseAsync(new LeaseRequest([queue]) { MaxJobs = maxJobs });
+        IReadOnlyList<JobInfo> jobs = await client.LeaseAsync(new LeaseRequest([queue]) { MaxJobs = maxJobs });
         if (jobs.Count > 0)
             await client.AckAsync([.. jobs.Select(job => new Ack(job.Lease!.Token!))]);
         return [.. jobs.Select(job => job.Id)];

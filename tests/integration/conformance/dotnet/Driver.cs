@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Conformance;
 

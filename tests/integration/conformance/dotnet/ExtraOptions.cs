@@ -1,4 +1,4 @@
-using RaftQueue.Client;
+using RaftQueue.Client.Workers;
 
 namespace RaftQueue.Conformance;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
+using RaftQueue.Client.Models;
 
 namespace RaftQueue.Conformance;
 

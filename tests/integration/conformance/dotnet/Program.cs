@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftQueue.Client;
+using RaftQueue.Client.Workers;
 using RaftQueue.Conformance;
 
 var options = new RaftQueueClientOptions

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using RaftQueue.Client;
-using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.TracedWorker;
 

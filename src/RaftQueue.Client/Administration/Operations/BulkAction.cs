@@ -1,0 +1,20 @@
+namespace RaftQueue.Client.Administration;
+
+/// <summary>The action to apply to all jobs that match a filter.</summary>
+public enum BulkAction
+{
+    /// <summary>Cancels unfinished jobs, and confirms the cancellation of jobs that a dependency cancelled.</summary>
+    Cancel,
+
+    /// <summary>
+    /// Makes dead or cancelled jobs ready again and resets their attempt counts. If <see cref="JobFilter.Retrying"/> is true, it
+    /// instead makes the jobs that wait in their backoff due, and keeps their attempt counts.
+    /// </summary>
+    Retry,
+
+    /// <summary>Deletes finished jobs.</summary>
+    Delete,
+
+    /// <summary>Moves waiting or dead jobs. Each becomes a new job in another queue, and the original is cancelled.</summary>
+    Move,
+}

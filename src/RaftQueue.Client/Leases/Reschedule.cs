@@ -1,0 +1,25 @@
+using System.Text.Json.Serialization;
+
+namespace RaftQueue.Client.Leases;
+
+/// <summary>
+/// Reports that a run succeeded and schedules the same job to run again. Set either <see cref="Delay"/> or <see cref="RunAt"/>.
+/// </summary>
+public sealed record Reschedule(string Token)
+{
+    [JsonPropertyName("delayMs")]
+    public TimeSpan? Delay { get; init; }
+
+    public DateTimeOffset? RunAt { get; init; }
+
+    /// <summary>The payload of the next run. Both null and the JSON value <c>null</c> keep the current payload.</summary>
+    public JsonText? Payload { get; init; }
+
+    public int? Priority { get; init; }
+
+    /// <inheritdoc cref="Ack.Then"/>
+    public IReadOnlyList<NewJob>? Then { get; init; }
+
+    /// <inheritdoc cref="Ack.Logs"/>
+    public IReadOnlyList<NewLogLine>? Logs { get; init; }
+}

@@ -1,4 +1,0 @@
-namespace RaftQueue.Client;
-
-/// <summary>The hash of a shard's state at a log index, which is the same on all nodes.</summary>
-public sealed record StateHash(long Index, string Hash);

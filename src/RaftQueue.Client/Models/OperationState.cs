@@ -1,8 +1,0 @@
-namespace RaftQueue.Client;
-
-/// <summary>Whether a purge, redrive or bulk operation is still running.</summary>
-public enum OperationState
-{
-    Running,
-    Done,
-}

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
+using static RaftQueue.Client.ApiRequest;
 
 namespace RaftQueue.Client;
 
@@ -225,9 +226,7 @@ public sealed partial class RaftQueueClient
             : await EnqueueAllAsync(queue, jobs, idempotencyKey: null, wait, CancellationToken.None).ConfigureAwait(false);
     }
 
-    private static int Length(IReadOnlyList<NewJob>? jobs) => jobs?.Sum(Length) ?? 0;
-
-    private static int Length(NewJob job) => 100 + (job.Payload?.Text.Length ?? job.PayloadBytes?.Length * 4 / 3 ?? 0);
+    internal static int Length(NewJob job) => 100 + (job.Payload?.Text.Length ?? job.PayloadBytes?.Length * 4 / 3 ?? 0);
 
     private async Task<EnqueuedJob> EnqueueOneAsync(
         string queue,

@@ -57,13 +57,13 @@ internal sealed class ClusterHealthCheck(IServiceProvider services, string? clie
     {
         try
         {
-            ClusterInfo cluster = await _client.GetClusterAsync(cancellationToken).ConfigureAwait(false);
+            ClusterInfo cluster = await _client.Administration.GetClusterAsync(cancellationToken).ConfigureAwait(false);
             return cluster.Shards.Any(shard => shard.Leader is null) ? $"Node {cluster.NodeId} reports no leader." : null;
         }
         catch (RaftQueueException exception) when (exception.Code == "forbidden")
         {
             // The token is valid but lacks the read role, which producers and workers do not otherwise need.
-            await _client.CheckReadyAsync(cancellationToken).ConfigureAwait(false);
+            await _client.Api.CheckReadyAsync(cancellationToken).ConfigureAwait(false);
             return null;
         }
     }

@@ -73,10 +73,13 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
         try
         {
             if (queue.IsPaused)
-                await client.PauseAsync(name).ConfigureAwait(false);
+                await client.Administration.PauseQueueAsync(name).ConfigureAwait(false);
             if (queue.Concurrency is not null || queue.Rate is not null)
                 await client
-                    .ChangeQueueAsync(name, new QueueSettings { Concurrency = queue.Concurrency, Rate = queue.Rate })
+                    .Administration.ChangeQueueAsync(
+                        name,
+                        new QueueSettings { Concurrency = queue.Concurrency, Rate = queue.Rate }
+                    )
                     .ConfigureAwait(false);
         }
         catch (RaftQueueException exception) when (exception.Code == "invalid_request")

@@ -37,7 +37,7 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
     /// <exception cref="Confluent.Kafka.KafkaException">Kafka rejects the records.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        ClusterInfo cluster = await client.GetClusterAsync(cancellationToken);
+        ClusterInfo cluster = await client.Administration.GetClusterAsync(cancellationToken);
         await CheckPermissionsAsync(cancellationToken);
         // The relay's identity includes its queues, so that a relay with a different set of queues ignores the saved position.
         string relay = string.Join('/', queues.Order(StringComparer.Ordinal).Prepend(cluster.ClusterId));
@@ -82,7 +82,7 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
     /// </summary>
     private async Task CheckPermissionsAsync(CancellationToken cancellationToken)
     {
-        SessionInfo session = await client.GetSessionAsync(cancellationToken);
+        SessionInfo session = await client.Api.GetSessionAsync(cancellationToken);
         if (queues.FirstOrDefault(queue => !session.Allows(TokenRole.Read, queue)) is { } forbidden)
             throw new RaftQueueException("forbidden", $"The token may not read the queue {forbidden}.");
         if (withPayload && session.Payloads == false)
@@ -99,7 +99,7 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
         try
         {
             long position = 0;
-            await foreach (JobEvent jobEvent in client.WatchAsync(after: after, cancellationToken: cancellationToken))
+            await foreach (JobEvent jobEvent in client.Administration.WatchJobsAsync(new() { After = after }, cancellationToken))
             {
                 // Events that are not published serve only to advance the saved position in the event stream, so passing on one
                 // per second is enough.
@@ -131,7 +131,7 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
     {
         try
         {
-            using JsonDocument job = await client.GetJsonAsync("v1/jobs/" + ended.Job, cancellationToken: cancellationToken);
+            using JsonDocument job = await client.Api.GetJsonAsync("v1/jobs/" + ended.Job, cancellationToken: cancellationToken);
             if (job.RootElement.GetProperty("state").ValueEquals(JobRecord.StateOf(ended)))
                 return JobRecord.Of(job.RootElement, withPayload);
         }
@@ -159,7 +159,7 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
             string? cursor = "";
             while (cursor is not null)
             {
-                using JsonDocument page = await client.GetJsonAsync(path + cursor, cancellationToken: cancellationToken);
+                using JsonDocument page = await client.Api.GetJsonAsync(path + cursor, cancellationToken: cancellationToken);
                 foreach (JsonElement job in page.RootElement.GetProperty("jobs").EnumerateArray())
                 {
                     topic.Send(JobRecord.Of(job, withPayload));

@@ -116,7 +116,7 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
         try
         {
             return row.HasUsableQueue
-                && await client.GetQueueAsync(row.Queue, cancellationToken).ConfigureAwait(false)
+                && await client.Administration.GetQueueAsync(row.Queue, cancellationToken).ConfigureAwait(false)
                     is { Settings.Defaults.Group: not null };
         }
         catch (RaftQueueException exception) when (exception.Code is "forbidden" or "invalid_request")
@@ -133,7 +133,7 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
         rejection.Code switch
         {
             "invalid_request" or "payload_too_large" or "job_not_found" or "idempotency_conflict" => true,
-            "forbidden" => (await client.GetSessionAsync(cancellationToken).ConfigureAwait(false)).Allows(
+            "forbidden" => (await client.Api.GetSessionAsync(cancellationToken).ConfigureAwait(false)).Allows(
                 TokenRole.Enqueue,
                 queue
             ),

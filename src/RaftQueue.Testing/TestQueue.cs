@@ -62,9 +62,11 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
     public IReadOnlyList<JobInfo> Jobs =>
         ToList(
             Client
-                .ListJobsAsync(includeContent: false)
+                .Administration.ListJobsAsync(new JobFilter(), new() { IncludeContent = false })
                 // A listing omits the dependencies.
-                .Select((JobInfo job, CancellationToken token) => new ValueTask<JobInfo?>(Client.GetJobAsync(job.Id, default, token)))
+                .Select(
+                    (JobInfo job, CancellationToken token) => new ValueTask<JobInfo?>(Client.GetJobAsync(job.Id, default, token))
+                )
                 .OfType<JobInfo>()
                 .Select(job => job.IsFinished ? job with { Progress = null } : job)
         );
@@ -90,7 +92,7 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
     public IReadOnlyList<T> Payloads<T>(string queue) =>
         ToList(
             Client
-                .ListJobsAsync(new JobFilter { Queue = queue })
+                .Administration.ListJobsAsync(new JobFilter { Queue = queue })
                 .Where(job => HasType(job, typeof(T)))
                 .Select(job => Client.ReadPayload<T>(job))
         );

@@ -34,6 +34,10 @@ public static class TestQueueServiceCollectionExtensions
         services.AddKeyedSingleton(KeyedService.AnyKey, (provider, key) =>
             provider.GetRequiredKeyedService<TestQueue>(key).Client
         );
+        services.TryAddSingleton(provider => provider.GetRequiredService<RaftQueueClient>().Administration);
+        services.AddKeyedSingleton(KeyedService.AnyKey, (provider, key) =>
+            provider.GetRequiredKeyedService<RaftQueueClient>(key).Administration
+        );
         return services;
     }
 

@@ -29,7 +29,7 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
         for (int before = -1; runs > before; )
         {
             before = runs;
-            IReadOnlyList<QueueInfo> all = await client.GetQueuesAsync(cancellationToken).ConfigureAwait(false);
+            IReadOnlyList<QueueInfo> all = await client.Administration.GetQueuesAsync(cancellationToken).ConfigureAwait(false);
             foreach (QueueInfo queue in all.Where(queue => queue.Counts.Ready > 0 && !_stuckQueues.Contains(queue.Name)))
             {
                 JobHandlers? handlers = queues.FirstOrDefault(each => each.Queue == queue.Name);
@@ -47,7 +47,7 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
     /// <summary>Stores the progress of the running job, which a worker would send only after a delay.</summary>
     public Task ReportProgressAsync() =>
         _running is { Progress: { } progress } running
-            ? client.ExtendAsync(new Extend(running.Token, Lease, progress))
+            ? client.Leases.ExtendAsync(new Extend(running.Token, Lease, progress))
             : Task.CompletedTask;
 
     private async Task<bool> TryRunNextAsync(
@@ -61,12 +61,12 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
         var options = new WorkerOptions { Queues = [queue], Name = "test" };
         options = (handlers?.Configure(options) ?? options) with { Lease = Lease, ExtendInterval = ExtendInterval };
         var request = new LeaseRequest([queue]) { Lease = Lease, Worker = options.Name };
-        if (await client.LeaseAsync(request, cancellationToken).ConfigureAwait(false) is not [var job])
+        if (await client.Leases.LeaseAsync(request, cancellationToken).ConfigureAwait(false) is not [var job])
             return false;
         JobHandler? handler = FindHandler(handlers, job);
         if (handler is null || runs >= maxRuns)
         {
-            await client.ReleaseAsync(new Release(job.Lease!.Token!), CancellationToken.None).ConfigureAwait(false);
+            await client.Leases.ReleaseAsync(new Release(job.Lease!.Token!), CancellationToken.None).ConfigureAwait(false);
             throw new InvalidOperationException(
                 handler is null
                     ? $"No handler is registered for jobs of type {job.Type ?? "null"} in queue {queue}."

@@ -13,7 +13,7 @@ public sealed class GuideTests
     private const string Program = """
         using System.Data.Common; using System.Security.Claims; using System.Text.Json; using Microsoft.AspNetCore.Http;
         using Microsoft.EntityFrameworkCore; using Microsoft.Extensions.DependencyInjection; using Microsoft.Extensions.Hosting; using Npgsql;
-        using RaftQueue.Client; using RaftQueue.Extensions.Hosting; using RaftQueue.Outbox;
+        using RaftQueue.Client; using RaftQueue.Client.Administration; using RaftQueue.Client.Models; using RaftQueue.Outbox;
         using Microsoft.Extensions.Logging.Abstractions; using System.Text.Json.Serialization;
         using RaftQueue.Testing; using Xunit;
 

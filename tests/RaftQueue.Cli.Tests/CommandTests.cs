@@ -305,7 +305,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.Equal(1, (await cluster.CommandAsync("job", "nope")).Code);
         Assert.Equal($"{id} ready", (await cluster.CommandAsync("job", "retry", id)).Ok());
         using var client = new RaftQueueClient(new RaftQueueClientOptions { Servers = [cluster.Http(1)] });
-        Assert.Single(await client.LeaseAsync(new LeaseRequest([job.GetProperty("queue").GetString()!])));
+        Assert.Single(await client.Leases.LeaseAsync(new LeaseRequest([job.GetProperty("queue").GetString()!])));
         Assert.Equal($"{id} cancellation requested", (await cluster.CommandAsync("job", "cancel", id)).Ok());
         Assert.Equal($"{id} cancelled", (await cluster.CommandAsync("job", "cancel", id, "--force")).Ok());
         Assert.Equal(1, (await cluster.CommandAsync("job", "retry", "nope")).Code);
@@ -372,13 +372,13 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         );
         string held = (await cluster.CommandAsync("enqueue", "payouts", "2")).Ok();
         using var client = new RaftQueueClient(cluster.Http(1));
-        JobInfo job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["charges"])));
+        JobInfo job = Assert.Single(await client.Leases.LeaseAsync(new LeaseRequest(["charges"])));
         Assert.Equal(["provider", "anything"], job.Limits);
         Assert.Matches("provider +concurrency 1, 100/s +1(\n|$)", (await cluster.CommandAsync("limits")).Ok());
-        Assert.Empty(await client.LeaseAsync(new LeaseRequest(["payouts"])));
+        Assert.Empty(await client.Leases.LeaseAsync(new LeaseRequest(["payouts"])));
         Assert.Equal(
             new HoldingLimit { Limit = "provider", Jobs = 1 },
-            Assert.Single((await client.GetQueueAsync("payouts"))!.HeldBy)
+            Assert.Single((await client.Administration.GetQueueAsync("payouts"))!.HeldBy)
         );
         Assert.Contains("1 held back by provider", (await cluster.CommandAsync("queues")).Ok(), StringComparison.Ordinal);
         Assert.Contains(
@@ -402,7 +402,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
             "provider: concurrency 2, in each shard",
             (await cluster.CommandAsync("limits", "set", "provider", "--rate", "none", "--scope", "shard")).Ok()
         );
-        Assert.Equal("provider", Assert.Single(await client.GetLimitsAsync()).Name);
+        Assert.Equal("provider", Assert.Single(await client.Administration.GetLimitsAsync()).Name);
         (await cluster.CommandAsync("limits", "delete", "provider")).Ok();
         Assert.Equal(1, (await cluster.CommandAsync("limits", "delete", "provider")).Code);
         Assert.Null((await client.GetJobAsync(held))!.Limit);
@@ -415,8 +415,8 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         foreach (string queue in new[] { "stuck", "healthy" })
             (await cluster.CommandAsync("enqueue", queue, "1", "--limit", "gateway")).Ok();
         (await cluster.CommandAsync("enqueue", "stuck", "2")).Ok();
-        IReadOnlyList<JobInfo> stuck = await client.LeaseAsync(new LeaseRequest(["stuck"]) { MaxJobs = 2 });
-        JobInfo healthy = Assert.Single(await client.LeaseAsync(new LeaseRequest(["healthy"])));
+        IReadOnlyList<JobInfo> stuck = await client.Leases.LeaseAsync(new LeaseRequest(["stuck"]) { MaxJobs = 2 });
+        JobInfo healthy = Assert.Single(await client.Leases.LeaseAsync(new LeaseRequest(["healthy"])));
 
         Assert.Equal(2, (await cluster.CommandAsync("limits", "cancel-holders", "")).Code);
         Assert.Equal(
@@ -433,8 +433,8 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         using var client = new RaftQueueClient(cluster.Http(1));
         foreach (string payload in new[] { "1", "2", "3" })
             (await cluster.CommandAsync("enqueue", "flaky", payload)).Ok();
-        JobInfo job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["flaky"])));
-        await client.NackAsync(new Nack(job.Lease!.Token!) { Delay = TimeSpan.FromHours(1) });
+        JobInfo job = Assert.Single(await client.Leases.LeaseAsync(new LeaseRequest(["flaky"])));
+        await client.Leases.NackAsync(new Nack(job.Lease!.Token!) { Delay = TimeSpan.FromHours(1) });
         (await cluster.CommandAsync("enqueue", "flaky", "4", "--delay", "1h")).Ok();
 
         Assert.Equal(job.Id, (await cluster.JsonAsync("jobs", "flaky", "--retrying")).GetProperty("id").GetString());
@@ -444,10 +444,20 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
             (await cluster.JsonAsync("jobs", "flaky", "--newest", "--limit", "1")).GetProperty("payload").GetRawText()
         );
         List<string> payloads = [];
-        await foreach (JobInfo listed in client.ListJobsAsync(new JobFilter { Queue = "flaky", Retrying = false }, newestFirst: true))
+        await foreach (
+            JobInfo listed in client.Administration.ListJobsAsync(
+                new JobFilter { Queue = "flaky", Retrying = false },
+                new() { NewestFirst = true }
+            )
+        )
             payloads.Add(listed.Payload!.Value.Text);
         Assert.Equal(["4", "3", "2"], payloads);
-        await foreach (JobInfo listed in client.ListJobsAsync(new JobFilter { Queue = "flaky" }, includeContent: false))
+        await foreach (
+            JobInfo listed in client.Administration.ListJobsAsync(
+                new JobFilter { Queue = "flaky" },
+                new() { IncludeContent = false }
+            )
+        )
             Assert.Equal((null, "flaky"), (listed.Payload?.Text, listed.Queue));
         Assert.Equal("0 jobs", (await cluster.CommandAsync("jobs", "cancel", "flaky", "--payload-contains", "absent")).Ok());
         Assert.Equal("0 jobs", (await cluster.CommandAsync("jobs", "cancel", "flaky", "--error-contains", "absent")).Ok());

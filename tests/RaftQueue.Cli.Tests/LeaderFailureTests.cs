@@ -51,7 +51,7 @@ public sealed class LeaderFailureTests : IAsyncLifetime
         }
 
         Assert.NotEqual(_leader, await _cluster.LeaderAsync());
-        List<JobInfo> jobs = await client.ListJobsAsync(new JobFilter { Queue = Queue }).ToListAsync();
+        List<JobInfo> jobs = await client.Administration.ListJobsAsync(new JobFilter { Queue = Queue }).ToListAsync();
         Assert.Equal(
             Enumerable.Range(0, Jobs).Select(number => (number, (int?)(number * number))),
             jobs.Select(job => (NumberOf(job), job.Result?.To<int>())).Order()

@@ -36,7 +36,9 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
         AssertFails("expired or was revoked", await RunAsync(second, "enqueue shop-mail 1"));
         AssertFails("there is no token shop", await AsAdminAsync("tokens rotate shop"));
         await Run.UntilAsync("the audit log lists the revocation", async () =>
-            await _admin.ListAuditAsync().AnyAsync(entry => entry is { Action: "DELETE /v1/tokens/shop", Outcome: "ok" })
+            await _admin
+                .Administration.ListAuditEntriesAsync()
+                .AnyAsync(entry => entry is { Action: "DELETE /v1/tokens/shop", Outcome: "ok" })
         );
         string audit = (await AsAdminAsync("audit")).Ok();
         Assert.Matches(@"AdminToken +127\.0\.0\.1 +HTTP +DELETE /v1/tokens/shop +ok", audit);
@@ -109,11 +111,11 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
             return Task.FromResult(JobOutcome.Done());
         }).RunAsync(CancellationToken.None).WaitAsync(Run.DefaultTimeout);
         JobInfo failed = await _admin
-            .ListJobsAsync(new JobFilter { Queue = "flow-in" })
+            .Administration.ListJobsAsync(new JobFilter { Queue = "flow-in" })
             .SingleAsync(job => job.State != JobState.Succeeded);
         Assert.Equal("3", failed.Payload?.Text);
         Assert.StartsWith("A follow-up job was rejected: forbidden", failed.Error, StringComparison.Ordinal);
-        Assert.Equal(19, (await _admin.GetQueueAsync("flow-out"))!.Counts.Ready);
+        Assert.Equal(19, (await _admin.Administration.GetQueueAsync("flow-out"))!.Counts.Ready);
     }
 
     [Fact]
@@ -155,7 +157,11 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
         Assert.Matches("payload: +hidden", (await RunAsync(token, $"job {id}")).Ok());
         Assert.Matches("payload: +hidden", (await RunAsync(token, "schedules show salaries")).Ok());
         Run.Result update = await RunAsync(token, "schedules set salaries --every 31d");
-        Assert.Contains("confidential", (await _admin.GetScheduleAsync("salaries"))!.Job?.Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "confidential",
+            (await _admin.Administration.GetScheduleAsync("salaries"))!.Job?.Text,
+            StringComparison.Ordinal
+        );
         AssertFails("--payloads", update);
     }
 
@@ -166,7 +172,7 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
     }
 
     private async Task<string> CreateAsync(string name, string queues, params TokenRole[] roles) =>
-        (await _admin.CreateTokenAsync(new NewToken(name, roles, [queues]))).Secret;
+        (await _admin.Administration.CreateTokenAsync(new NewToken(name, roles, [queues]))).Secret;
 
     private async Task<bool> IsValidAsync(string secret)
     {

@@ -11,7 +11,7 @@ public sealed class FlowTests
              "truncated":true}
             """;
         using RaftQueueClient client = new FakeServers(_ => FakeServers.Json(200, Body)).Client();
-        Flow flow = (await client.GetFlowAsync("a"))!;
+        Flow flow = (await client.Administration.GetFlowAsync("a"))!;
         Assert.True(flow.Truncated);
         Assert.Empty(flow.Jobs[0].DependsOn);
         FlowJob join = flow.Jobs[1];
@@ -24,6 +24,6 @@ public sealed class FlowTests
     {
         const string Body = """{"jobs":[{"id":"b","queue":"q","state":"leased","parent":"a"}]}""";
         using RaftQueueClient client = new FakeServers(_ => FakeServers.Json(200, Body)).Client();
-        Assert.Equal("a", Assert.Single(await client.LeaseAsync(new LeaseRequest(["q"]))).Parent);
+        Assert.Equal("a", Assert.Single(await client.Leases.LeaseAsync(new LeaseRequest(["q"]))).Parent);
     }
 }

@@ -55,7 +55,7 @@ public sealed class NewerServerTests
         using RaftQueueClient client = new FakeServers(_ =>
             FakeServers.Json(200, $$"""{"results":[{"token":"t","status":"{{(++calls == 1 ? "later" : "ok")}}",{{Later}} }]}""")
         ).Client();
-        Assert.Equal((LeaseStatus.Ok, 2), ((await client.AckAsync("t")).Status, calls));
+        Assert.Equal((LeaseStatus.Ok, 2), ((await client.Leases.AckAsync("t")).Status, calls));
     }
 
     [Theory]
@@ -65,7 +65,7 @@ public sealed class NewerServerTests
     {
         string stream = $"id: 1\nevent: later\ndata: {data}\n\nid: 2\ndata: {{\"job\":\"j\",\"to\":\"paused\",{Later}}}\n\n";
         using RaftQueueClient client = new FakeServers(_ => FakeServers.Json(200, stream)).Client();
-        await using IAsyncEnumerator<JobEvent> events = client.WatchAsync().GetAsyncEnumerator();
+        await using IAsyncEnumerator<JobEvent> events = client.Administration.WatchJobsAsync().GetAsyncEnumerator();
         Assert.True(await events.MoveNextAsync());
         Assert.Equal(("2", "j", JobState.Unknown), (events.Current.Id, events.Current.Job, events.Current.To));
     }

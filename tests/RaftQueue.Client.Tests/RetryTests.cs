@@ -157,7 +157,7 @@ public sealed class RetryTests
         RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()));
         Assert.Equal(2, servers.Requests.Count); // the first attempt and one retry
         Assert.EndsWith("nothing was applied", error.Message, StringComparison.Ordinal);
-        Assert.Empty(await client.LeaseAsync(new LeaseRequest(["q"])));
+        Assert.Empty(await client.Leases.LeaseAsync(new LeaseRequest(["q"])));
     }
 
     [Fact]
@@ -171,7 +171,7 @@ public sealed class RetryTests
                 RequestTimeout = TimeSpan.FromMilliseconds(50),
             }
         );
-        await Assert.ThrowsAsync<RaftQueueException>(() => client.GetQueuesAsync());
+        await Assert.ThrowsAsync<RaftQueueException>(() => client.Administration.GetQueuesAsync());
         Assert.Equal(["first.test", "second.test"], servers.Requests.Select(request => request.Uri.Host).Order());
     }
 
@@ -227,9 +227,9 @@ public sealed class RetryTests
                 OnRecovered = () => recoveries++,
             }
         );
-        await client.LeaseAsync(new LeaseRequest(["q"]) { Wait = waits ? TimeSpan.FromMinutes(1) : TimeSpan.Zero });
+        await client.Leases.LeaseAsync(new LeaseRequest(["q"]) { Wait = waits ? TimeSpan.FromMinutes(1) : TimeSpan.Zero });
         Assert.Equal("unreachable", (await reported.Task)!.Code);
-        await client.LeaseAsync(new LeaseRequest(["q"]));
+        await client.Leases.LeaseAsync(new LeaseRequest(["q"]));
         Assert.Equal(1, recoveries);
     }
 
@@ -242,10 +242,10 @@ public sealed class RetryTests
         );
         using RaftQueueClient client = servers.Client();
         using var cancellation = new CancellationTokenSource();
-        Task waiting = client.GetJsonAsync("v1/queues", cancellationToken: cancellation.Token);
+        Task waiting = client.Api.GetJsonAsync("v1/queues", cancellationToken: cancellation.Token);
         await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
-        using JsonDocument response = await client.GetJsonAsync("v1/queues");
+        using JsonDocument response = await client.Api.GetJsonAsync("v1/queues");
         Assert.Equal(2, servers.Requests.Count);
     }
 
@@ -267,7 +267,7 @@ public sealed class RetryTests
     {
         var servers = new FakeServers(_ => FakeServers.Json(502, ""));
         using RaftQueueClient client = servers.Client(TimeSpan.FromMilliseconds(20));
-        RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.GetQueuesAsync());
+        RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.Administration.GetQueuesAsync());
         Assert.False(error.IsOutcomeUnknown);
     }
 

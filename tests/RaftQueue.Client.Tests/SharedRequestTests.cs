@@ -148,7 +148,7 @@ public sealed class SharedRequestTests
                 : FakeServers.Json(200, $$"""{"results":[{{string.Join(',', results)}}]}""");
         });
         using RaftQueueClient client = gate.Client;
-        Task<LeaseResult>[] calls = [.. Enumerable.Range(0, 40).Select(i => client.AckAsync($"{i}"))];
+        Task<LeaseResult>[] calls = [.. Enumerable.Range(0, 40).Select(i => client.Leases.AckAsync($"{i}"))];
         gate.Open();
         foreach (int i in Enumerable.Range(0, 40).Where(i => i != 17))
             Assert.Equal(($"{i}", LeaseStatus.Ok), ((await calls[i]).Token, (await calls[i]).Status));

@@ -103,9 +103,12 @@ public sealed class SickNodeTests
         };
         using var client = new RaftQueueClient(servers.Options() with { RequestTimeout = TimeSpan.FromDays(1) });
         using var cancellation = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        Task creation = client.CreateTokenAsync(new NewToken("billing", [TokenRole.Work], ["*"]), cancellation.Token);
+        Task creation = client.Administration.CreateTokenAsync(
+            new NewToken("billing", [TokenRole.Work], ["*"]),
+            cancellation.Token
+        );
 
-        Assert.Equal("8", (await client.WatchAsync(cancellationToken: cancellation.Token).FirstAsync()).Id);
+        Assert.Equal("8", (await client.Administration.WatchJobsAsync(cancellationToken: cancellation.Token).FirstAsync()).Id);
         Assert.Equal([null, null, "7"], servers.Requests.Select(request => request.After));
         await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => creation);

@@ -13,7 +13,7 @@ public sealed class TokenTests
     {
         FakeServers servers = InTurn(FakeServers.Problem(503, "no_leader"), FakeServers.Json(201, Created));
         using RaftQueueClient client = servers.Client();
-        Assert.Equal("rq_secret", (await client.CreateTokenAsync(Billing)).Secret);
+        Assert.Equal("rq_secret", (await client.Administration.CreateTokenAsync(Billing)).Secret);
         Assert.Equal("""{"name":"billing","roles":["enqueue","work"],"queues":["billing-*"]}""", servers.Requests.Last().Body);
     }
 
@@ -25,7 +25,9 @@ public sealed class TokenTests
     {
         var servers = new FakeServers(_ => status == 0 ? throw new IOException(code) : FakeServers.Problem(status, code));
         using RaftQueueClient client = servers.Client();
-        Assert.True((await Assert.ThrowsAsync<RaftQueueException>(() => client.CreateTokenAsync(Billing))).IsOutcomeUnknown);
+        Assert.True(
+            (await Assert.ThrowsAsync<RaftQueueException>(() => client.Administration.CreateTokenAsync(Billing))).IsOutcomeUnknown
+        );
         Assert.Single(servers.Requests);
     }
 
@@ -35,7 +37,11 @@ public sealed class TokenTests
         FakeServers servers = InTurn(FakeServers.Json(201, Created));
         RaftQueueClientOptions options = servers.Options() with { Token = "rq_secret" };
         using var client = new RaftQueueClient(options);
-        Assert.DoesNotContain("rq_secret", $"{await client.CreateTokenAsync(Billing)} {options}", StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "rq_secret",
+            $"{await client.Administration.CreateTokenAsync(Billing)} {options}",
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -48,9 +54,9 @@ public sealed class TokenTests
         using RaftQueueClient client = servers.Client();
         Task<bool> revocation = query switch
         {
-            "" => client.DeleteTokenAsync("billing"),
-            "?older=true" => client.DeleteOlderSecretAsync("billing"),
-            _ => client.DeleteNewerSecretAsync("billing"),
+            "" => client.Administration.DeleteTokenAsync("billing"),
+            "?older=true" => client.Administration.DeleteOlderSecretAsync("billing"),
+            _ => client.Administration.DeleteNewerSecretAsync("billing"),
         };
         Assert.True(await revocation);
         Assert.All(servers.Requests, request =>
@@ -67,8 +73,10 @@ public sealed class TokenTests
                 FakeServers.Problem(409, "wrong_state")
             )
             .Client();
-        Assert.False(await client.DeleteTokenAsync("billing"));
-        RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.DeleteOlderSecretAsync("billing"));
+        Assert.False(await client.Administration.DeleteTokenAsync("billing"));
+        RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() =>
+            client.Administration.DeleteOlderSecretAsync("billing")
+        );
         Assert.Equal("wrong_state", error.Code);
     }
 
@@ -81,7 +89,7 @@ public sealed class TokenTests
                 FakeServers.Json(200, $$"""{"tokens":[{"name":"b",{{Permissions}},"older":{{Older}}}]}""")
             )
             .Client();
-        IReadOnlyList<TokenInfo> tokens = await client.GetTokensAsync();
+        IReadOnlyList<TokenInfo> tokens = await client.Administration.GetTokensAsync();
         Assert.Equal(["a", "b"], tokens.Select(token => token.Name));
         Assert.Equal([TokenRole.Work], tokens[1].Roles);
         Assert.Equal([TokenRole.Unknown], tokens[1].Older!.Roles);

@@ -90,8 +90,8 @@ public sealed class WireTests
                 Lease = TimeSpan.FromMinutes(1),
             },
         };
-        QueueInfo queue = await client.ChangeQueueAsync("a b", settings);
-        await client.PutQueueAsync("a b", queue.Settings);
+        QueueInfo queue = await client.Administration.ChangeQueueAsync("a b", settings);
+        await client.Administration.PutQueueAsync("a b", queue.Settings);
         Assert.Equal(
             [("PATCH", "/v1/queues/a%20b", Settings), ("PUT", "/v1/queues/a%20b", Settings)],
             servers.Requests.Select(request => (request.Method, request.Path, request.Body))
@@ -161,7 +161,7 @@ public sealed class WireTests
         );
         using RaftQueueClient client = servers.Client();
         var seen = new List<JobEvent>();
-        await foreach (JobEvent jobEvent in client.WatchAsync("q"))
+        await foreach (JobEvent jobEvent in client.Administration.WatchJobsAsync(new() { Queue = "q" }))
         {
             seen.Add(jobEvent);
             if (seen.Count == 3)
@@ -211,7 +211,7 @@ public sealed class WireTests
             (MissedRuns.All, ScheduleOverlap.Skip, "queue_full"),
             (schedule.Missed, schedule.Overlap, schedule.LastError!.Code)
         );
-        Assert.Equal("a", (await client.RunScheduleAsync("s"))!.Id);
+        Assert.Equal("a", (await client.Administration.RunScheduleAsync("s"))!.Id);
         FakeRequest run = servers.Requests.Last();
         Assert.Equal(("/v1/schedules/s/run", "{}"), (run.Path, run.Body));
         Assert.NotNull(run.Key);
@@ -232,21 +232,23 @@ public sealed class WireTests
             }
         );
         using RaftQueueClient client = servers.Client();
-        LimitInfo limit = await client.PutLimitAsync(
+        LimitInfo limit = await client.Administration.PutLimitAsync(
             "stripe",
-            5,
-            new QueueRate(10, TimeSpan.FromSeconds(1)) { Burst = 2 },
-            LimitScope.Cluster
+            new()
+            {
+                Concurrency = 5,
+                Rate = new QueueRate(10, TimeSpan.FromSeconds(1)) { Burst = 2 },
+            }
         );
         Assert.Equal(
             """{"concurrency":5,"rate":{"permits":10,"perMs":1000,"burst":2},"scope":"cluster"}""",
             servers.Requests.Single().Body
         );
         Assert.Equal((LimitScope.Cluster, 3), (limit.Scope, limit.Running));
-        Assert.Equal(limit, Assert.Single(await client.GetLimitsAsync()));
-        Assert.Equal(limit, await client.GetLimitAsync("stripe"));
-        Assert.Null(await client.GetLimitAsync("customer:42"));
-        Assert.True(await client.DeleteLimitAsync("stripe"));
+        Assert.Equal(limit, Assert.Single(await client.Administration.GetLimitsAsync()));
+        Assert.Equal(limit, await client.Administration.GetLimitAsync("stripe"));
+        Assert.Null(await client.Administration.GetLimitAsync("customer:42"));
+        Assert.True(await client.Administration.DeleteLimitAsync("stripe"));
         Assert.Equal("DELETE /v1/limits/stripe", $"{servers.Requests.Last().Method} {servers.Requests.Last().Path}");
     }
 
@@ -290,7 +292,7 @@ public sealed class WireTests
         const string payload = """{"big":123456789012345678901234567890,"one":1.0,"twice":1,"twice":2,"text":"\u00e4ä"}""";
         var queue = new FakeQueue(payload, "null", "\"text\"");
         using RaftQueueClient client = queue.Servers.Client();
-        IReadOnlyList<JobInfo> jobs = await client.LeaseAsync(
+        IReadOnlyList<JobInfo> jobs = await client.Leases.LeaseAsync(
             new LeaseRequest(["q"])
             {
                 MaxJobs = 10,
@@ -312,7 +314,7 @@ public sealed class WireTests
     {
         var queue = new FakeQueue("1");
         using RaftQueueClient client = queue.Servers.Client();
-        await client.LeaseAsync(new LeaseRequest(["mail=3", "reports=1"]));
+        await client.Leases.LeaseAsync(new LeaseRequest(["mail=3", "reports=1"]));
         Assert.StartsWith(
             """{"queues":[{"name":"mail","weight":3},{"name":"reports","weight":1}],""",
             queue.Servers.Requests.Single().Body,
@@ -356,8 +358,8 @@ public sealed class WireTests
                     ),
         };
         using RaftQueueClient client = queue.Servers.Client();
-        Assert.Single(await client.LeaseAsync(new LeaseRequest(["a", "b"])));
-        Assert.Empty(await client.LeaseAsync(new LeaseRequest(["a", "b"])));
+        Assert.Single(await client.Leases.LeaseAsync(new LeaseRequest(["a", "b"])));
+        Assert.Empty(await client.Leases.LeaseAsync(new LeaseRequest(["a", "b"])));
         Assert.Equal([true, false, false], queue.Servers.Requests.Select(request => request.Key is not null));
     }
 
@@ -378,7 +380,7 @@ public sealed class WireTests
             )
         );
         using RaftQueueClient client = servers.Client();
-        IReadOnlyList<LeaseResult> results = await client.AckAsync([
+        IReadOnlyList<LeaseResult> results = await client.Leases.AckAsync([
             new("a"),
             new("b", JsonText.FromString("x")),
             new("c"),
@@ -412,7 +414,7 @@ public sealed class WireTests
         using RaftQueueClient client = servers.Client();
         Assert.Null(await client.GetJobAsync("nope/?x"));
         Assert.Null(await client.CancelAsync("nope"));
-        Assert.Null(await client.GetQueueAsync("nope"));
+        Assert.Null(await client.Administration.GetQueueAsync("nope"));
         Assert.Equal(
             ["GET /v1/jobs/nope%2F%3Fx", "DELETE /v1/jobs/nope", "GET /v1/queues/nope"],
             servers.Requests.Select(request => $"{request.Method} {request.Path}")
@@ -450,8 +452,8 @@ public sealed class WireTests
                 : FakeServers.Json(200, """{"state":"running","matched":5,"changed":3,"skipped":2}""")
         );
         using RaftQueueClient client = servers.Client();
-        Assert.Equal("o~1", await client.PurgeAsync("a b"));
-        Assert.Equal("o~1", await client.RedriveAsync("q"));
+        Assert.Equal("o~1", await client.Administration.PurgeQueueAsync("a b"));
+        Assert.Equal("o~1", await client.Administration.RedriveQueueAsync("q"));
         Assert.Equal(
             new OperationInfo
             {
@@ -460,7 +462,7 @@ public sealed class WireTests
                 Changed = 3,
                 Skipped = 2,
             },
-            await client.GetOperationAsync("o~1")
+            await client.Administration.GetOperationAsync("o~1")
         );
         Assert.Equal(
             ["POST /v1/queues/a%20b/purge", "POST /v1/queues/q/redrive", "GET /v1/operations/o~1"],
@@ -477,9 +479,9 @@ public sealed class WireTests
                 : FakeServers.Json(200, """{"name":"a b","paused":true,"counts":{}}""")
         );
         using RaftQueueClient client = servers.Client();
-        Assert.True((await client.PauseAsync("a b")).Paused);
-        Assert.NotNull(await client.ResumeAsync("a b"));
-        Assert.Null(await client.ResumeAsync("absent"));
+        Assert.True((await client.Administration.PauseQueueAsync("a b")).Paused);
+        Assert.NotNull(await client.Administration.ResumeQueueAsync("a b"));
+        Assert.Null(await client.Administration.ResumeQueueAsync("absent"));
         Assert.Equal(
             ["POST /v1/queues/a%20b/pause", "POST /v1/queues/a%20b/resume", "POST /v1/queues/absent/resume"],
             servers.Requests.Select(request => $"{request.Method} {request.Path}")
@@ -495,8 +497,8 @@ public sealed class WireTests
                 : FakeServers.Json(204, "")
         );
         using RaftQueueClient client = servers.Client();
-        Assert.True(await client.DeleteQueueAsync("a b", force: true));
-        Assert.False(await client.DeleteQueueAsync("absent"));
+        Assert.True(await client.Administration.ForceDeleteQueueAsync("a b"));
+        Assert.False(await client.Administration.DeleteQueueAsync("absent"));
         Assert.Equal(
             ["DELETE /v1/queues/a%20b?force=true", "DELETE /v1/queues/absent?force=false"],
             servers.Requests.Select(request => $"{request.Method} {request.Path}")
@@ -515,7 +517,7 @@ public sealed class WireTests
             )
         );
         using RaftQueueClient client = servers.Client();
-        IReadOnlyList<QueueInfo> queues = await client.GetQueuesAsync();
+        IReadOnlyList<QueueInfo> queues = await client.Administration.GetQueuesAsync();
         Assert.Equal(["a", "b"], queues.Select(queue => queue.Name));
         Assert.Equal(TimeSpan.FromMilliseconds(5), queues[0].OldestReadyAge);
         Assert.Equal(2, queues[1].Counts.Dead);
@@ -535,7 +537,7 @@ public sealed class WireTests
             )
         );
         using RaftQueueClient client = servers.Client();
-        ClusterInfo cluster = await client.GetClusterAsync();
+        ClusterInfo cluster = await client.Administration.GetClusterAsync();
         Assert.Null(cluster.Shards[0].Leader);
         Assert.Equal(new StateHash(7, "abc"), cluster.Shards[0].StateHash);
         Assert.True(cluster.Shards[0].Members[0].Reachable);

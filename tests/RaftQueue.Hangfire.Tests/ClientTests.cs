@@ -100,7 +100,7 @@ public sealed class ClientTests(Cluster cluster)
     [Fact]
     public async Task ATokenForItsOwnQueuesRunsRecurringAndExclusiveJobs()
     {
-        await cluster.Admin.DeleteLimitAsync("hangfire:lock:*");
+        await cluster.Admin.Administration.DeleteLimitAsync("hangfire:lock:*");
         var token = new NewToken(
             "team",
             [TokenRole.Read, TokenRole.Enqueue, TokenRole.Work, TokenRole.Operate],
@@ -110,7 +110,7 @@ public sealed class ClientTests(Cluster cluster)
         app.Recurring.AddOrUpdate<Jobs>(Key, Key, jobs => jobs.AloneAsync(Key), Cron.Never());
         string id = app.Recurring.TriggerJob(Key);
         await app.WaitForAsync(id, "Succeeded");
-        Assert.NotNull(await cluster.Admin.GetLimitAsync("hangfire:lock:*"));
+        Assert.NotNull(await cluster.Admin.Administration.GetLimitAsync("hangfire:lock:*"));
         Assert.True(app.Client.Delete(id));
 
         await using App blind = await App.StartAsync(await cluster.WithTokenAsync(token with { Name = "blind" }));
@@ -154,7 +154,8 @@ public sealed class ClientTests(Cluster cluster)
         Assert.Contains("Enqueue the job again", job.Error, StringComparison.Ordinal);
     }
 
-    private ValueTask<List<JobInfo>> JobsAsync() => cluster.Admin.ListJobsAsync(new JobFilter { Queue = Key }).ToListAsync();
+    private ValueTask<List<JobInfo>> JobsAsync() =>
+        cluster.Admin.Administration.ListJobsAsync(new JobFilter { Queue = Key }).ToListAsync();
 
     /// <summary>Delivers each request, but loses the first responses, as a leader that dies after its commit does.</summary>
     private sealed class LosingHandler(int responses) : DelegatingHandler(new SocketsHttpHandler())

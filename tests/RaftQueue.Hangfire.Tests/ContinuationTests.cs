@@ -24,8 +24,8 @@ public sealed class ContinuationTests(Cluster cluster)
         foreach (string queue in (string[])[_odd, _even])
         {
             _ = isRedrive
-                ? await cluster.Admin.RedriveAsync(queue)
-                : await cluster.Admin.ChangeJobsAsync(new JobFilter { Queue = queue }, BulkAction.Retry);
+                ? await cluster.Admin.Administration.RedriveQueueAsync(queue)
+                : await cluster.Admin.Administration.ChangeJobsAsync(new JobFilter { Queue = queue }, BulkAction.Retry);
         }
 
         Assert.Equal("ran, ran, 0, 1, 2, cleanup", await run.AfterAsync(chain[^1]));
@@ -39,7 +39,10 @@ public sealed class ContinuationTests(Cluster cluster)
         var run = new ScenarioRun(app);
         string[] chain = await run.FailedChainAsync(3, _even, _odd);
         Assert.Equal("ran", run.Trace.ToString());
-        await cluster.Admin.ChangeJobsAsync(new JobFilter { Queue = _even, Type = "Jobs.FailWithoutRetry" }, BulkAction.Delete);
+        await cluster.Admin.Administration.ChangeJobsAsync(
+            new JobFilter { Queue = _even, Type = "Jobs.FailWithoutRetry" },
+            BulkAction.Delete
+        );
         Assert.Equal("ran, cleanup", await run.AfterAsync(chain[^1]));
         Assert.All(chain[1..^1], id => Assert.Equal("Deleted", app.StateOf(id)));
     }

@@ -38,7 +38,7 @@ public sealed class ExtensionTests(Cluster cluster)
         );
         error = Assert.Throws<BackgroundJobClientException>(() => client.Client.Enqueue<Jobs>(Key, jobs => jobs.Say(Key, "")));
         Assert.Contains($"Remove {line}", error.GetBaseException().Message, StringComparison.Ordinal);
-        Assert.Null(await cluster.Admin.GetQueueAsync(Key));
+        Assert.Null(await cluster.Admin.Administration.GetQueueAsync(Key));
         Assert.Throws<NotSupportedException>(() => new RaftQueueStorage(cluster.Admin));
     }
 

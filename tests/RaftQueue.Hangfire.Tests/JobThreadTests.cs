@@ -43,7 +43,7 @@ public sealed class JobThreadTests(Cluster cluster)
         {
             string id = app.Client.Enqueue<ThreadJobs>(Key, jobs => jobs.LeaveState(Key, name));
             await cluster.WaitForAsync(id, job => job.IsFinished);
-            Assert.Equal(name, Assert.Single((await cluster.Admin.GetJobLogsAsync(id))!.Lines).Message);
+            Assert.Equal(name, Assert.Single((await cluster.Admin.Administration.GetJobLogsAsync(id))!.Lines).Message);
         }
 
         Assert.Single(_threads);

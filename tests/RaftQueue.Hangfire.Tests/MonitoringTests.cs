@@ -43,7 +43,11 @@ public sealed class MonitoringTests(Cluster cluster)
         string first = app.Client.Schedule<Jobs>(Key, jobs => jobs.Say(Key, ""), TimeSpan.FromHours(1));
         var copy = new NewJob { Payload = (await cluster.Admin.GetJobAsync(first))!.Payload };
         await Task.WhenAll(Enumerable.Range(0, 2100).Select(_ => cluster.Admin.EnqueueAsync(Key, copy)));
-        string[] ids = await cluster.Admin.ListJobsAsync(new() { Queue = Key }).Select(job => job.Id).Skip(1).ToArrayAsync();
+        string[] ids = await cluster
+            .Admin.Administration.ListJobsAsync(new() { Queue = Key })
+            .Select(job => job.Id)
+            .Skip(1)
+            .ToArrayAsync();
         Assert.Equal(2100, Monitor.EnqueuedCount(Key));
         Assert.True(app.Client.Requeue(first));
         Assert.Equal([.. ids[1..], first], Monitor.EnqueuedJobs(Key, 1, int.MaxValue).Select(each => each.Key));

@@ -98,11 +98,11 @@ public sealed class RecurringTests : IAsyncLifetime
     public async Task AddOrUpdateKeepsAnOperatorsPause()
     {
         RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, "old"), Cron.Hourly());
-        await Queue.Client.PauseScheduleAsync("hangfire:report");
+        await Queue.Client.Administration.PauseScheduleAsync("hangfire:report");
         RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, "new"), Cron.Hourly());
         _time.Advance(TimeSpan.FromHours(1));
         Assert.Equal(0, await Queue.RunDueJobsAsync());
-        await Queue.Client.ResumeScheduleAsync("hangfire:report");
+        await Queue.Client.Administration.ResumeScheduleAsync("hangfire:report");
         _time.Advance(TimeSpan.FromHours(1));
         await Queue.RunDueJobsAsync();
         Assert.Equal("new", _trace.ToString());
@@ -122,7 +122,7 @@ public sealed class RecurringTests : IAsyncLifetime
         for (int hour = 0; hour < 3; hour++)
         {
             _time.Advance(TimeSpan.FromHours(1));
-            Assert.Equal(missed, (await Queue.Client.GetScheduleAsync("hangfire:report"))!.Missed);
+            Assert.Equal(missed, (await Queue.Client.Administration.GetScheduleAsync("hangfire:report"))!.Missed);
         }
 
         Assert.Equal(runs, await Queue.RunDueJobsAsync());
@@ -136,7 +136,7 @@ public sealed class RecurringTests : IAsyncLifetime
         if (wasStoredWithReplace)
         {
             RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, "report"), Cron.Minutely());
-            ScheduleInfo stored = (await Queue.Client.GetScheduleAsync("hangfire:report"))!;
+            ScheduleInfo stored = (await Queue.Client.Administration.GetScheduleAsync("hangfire:report"))!;
             var job = new NewJob
             {
                 Payload = JsonText.Parse(JsonNode.Parse(stored.Job!.Value.Text)!["payload"]!.ToJsonString()),
@@ -175,7 +175,7 @@ public sealed class RecurringTests : IAsyncLifetime
     {
         RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.InOfficeHours(Key), Cron.Hourly());
         BackgroundJob.Schedule<Jobs>(jobs => jobs.InOfficeHours(Key), TimeSpan.FromHours(1));
-        Assert.Equal("critical", (await Queue.Client.GetScheduleAsync("hangfire:report"))!.Queue);
+        Assert.Equal("critical", (await Queue.Client.Administration.GetScheduleAsync("hangfire:report"))!.Queue);
         Assert.Equal("critical", Assert.Single(Queue.Jobs).Queue);
     }
 
@@ -274,7 +274,9 @@ public sealed class RecurringTests : IAsyncLifetime
         foreach (string cron in Expressions)
         {
             manager.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, ""), cron, options);
-            IReadOnlyList<DateTimeOffset> actual = (await Queue.Client.GetScheduleAsync("hangfire:report"))!.NextRuns;
+            IReadOnlyList<DateTimeOffset> actual = (
+                await Queue.Client.Administration.GetScheduleAsync("hangfire:report")
+            )!.NextRuns;
             List<DateTimeOffset> expected = [];
             while (expected.Count < 5)
                 expected.Add(HangfiresNext(memory, cron, resolver, expected.Count == 0 ? _time.GetUtcNow() : expected[^1]));

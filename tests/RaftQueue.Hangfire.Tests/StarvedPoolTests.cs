@@ -37,7 +37,7 @@ public sealed class StarvedPoolTests(Cluster cluster) : IDisposable
         await ExpectLineAsync("blocked");
         await program.StandardInput.WriteLineAsync(finished);
         await ExpectLineAsync("done");
-        Assert.Equal(StarvedProgram.Callers, (await cluster.Admin.GetQueueAsync(_queue))!.Counts.Ready);
+        Assert.Equal(StarvedProgram.Callers, (await cluster.Admin.Administration.GetQueueAsync(_queue))!.Counts.Ready);
         Assert.Null(await cluster.Admin.GetJobAsync(finished));
     }
 

@@ -29,7 +29,7 @@ public sealed class WorkerTests(Cluster cluster)
         JobInfo job = await cluster.WaitForAsync(id, job => job.IsFinished);
         Assert.Equal(("Jobs.TotalAsync", "42"), (job.Type, job.Result?.Text));
         Assert.Contains("""{"Number":7,"Customer":"Zoë","Prices":[42.0]}""", job.Payload?.Text, StringComparison.Ordinal);
-        Assert.Equal("Order 7", Assert.Single((await cluster.Admin.GetJobLogsAsync(id))!.Lines).Message);
+        Assert.Equal("Order 7", Assert.Single((await cluster.Admin.Administration.GetJobLogsAsync(id))!.Lines).Message);
 
         JobInfo dead = await cluster.WaitForAsync(app.Client.Enqueue<Jobs>(Key, jobs => jobs.Fail(Key, 9, null!)), job =>
             job.IsFinished
@@ -84,12 +84,16 @@ public sealed class WorkerTests(Cluster cluster)
     public async Task ADeadLetterThatIsMovedBackHasAllItsRetries()
     {
         string letters = $"{Key}-dead";
-        await cluster.Admin.PutQueueAsync(Key, new() { DeadLetterQueue = letters });
+        await cluster.Admin.Administration.PutQueueAsync(Key, new() { DeadLetterQueue = letters });
         await using App app = await App.StartAsync(cluster.Options, Key);
         string id = app.Client.Enqueue<Jobs>(Key, jobs => jobs.Fail(Key, 4, null!));
         await cluster.WaitForAsync(id, job => job.MovedTo?.Id is not null);
         Assert.Equal("Deleted", app.StateOf(id));
-        await cluster.Admin.ChangeJobsAsync(new JobFilter { Queue = letters }, BulkAction.Move, destination: Key);
+        await cluster.Admin.Administration.ChangeJobsAsync(
+            new JobFilter { Queue = letters },
+            BulkAction.Move,
+            new() { Destination = Key }
+        );
         await _trace.WaitForAsync(5);
         Assert.Equal("retry 0, retry 1, retry 2, retry 0, retry 1", _trace.ToString());
     }
@@ -138,7 +142,7 @@ public sealed class WorkerTests(Cluster cluster)
     [Fact]
     public async Task ACrashDoesNotCountAsARetry()
     {
-        await cluster.Admin.PutQueueAsync(
+        await cluster.Admin.Administration.PutQueueAsync(
             Key,
             new() { Defaults = new() { Retry = new() { Base = TimeSpan.FromMilliseconds(1) } } }
         );
@@ -147,7 +151,7 @@ public sealed class WorkerTests(Cluster cluster)
             id = producer.Client.Enqueue<Jobs>(Key, jobs => jobs.Fail(Key, 99, null!));
         var crash = new LeaseRequest([Key]) { Lease = TimeSpan.FromMilliseconds(100) };
         for (int i = 0; i < 3; i++)
-            await Eventually.TrueAsync(async () => (await cluster.Admin.LeaseAsync(crash)).Count == 1);
+            await Eventually.TrueAsync(async () => (await cluster.Admin.Leases.LeaseAsync(crash)).Count == 1);
         await using App app = await App.StartAsync(cluster.Options, Key);
         JobInfo dead = await cluster.WaitForAsync(id, job => job.IsFinished);
         Assert.Equal((6, 102), (dead.Attempt, dead.MaxAttempts));

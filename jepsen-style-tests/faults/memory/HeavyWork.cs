@@ -71,9 +71,9 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
         var job = new NewJob { Payload = JsonText.FromString(new string('x', bytes)) };
         await client.EnqueueBatchAsync(queue, [.. Enumerable.Repeat(job, jobs)]);
         IReadOnlyList<JobInfo> leased;
-        while ((leased = await client.LeaseAsync(new LeaseRequest([queue]) { MaxJobs = jobs })).Count > 0)
+        while ((leased = await client.Leases.LeaseAsync(new LeaseRequest([queue]) { MaxJobs = jobs })).Count > 0)
         {
-            await client.AckAsync([.. leased.Select(one => new Ack(one.Lease!.Token!))]);
+            await client.Leases.AckAsync([.. leased.Select(one => new Ack(one.Lease!.Token!))]);
         }
 
         Interlocked.Increment(ref _batches);
@@ -82,9 +82,9 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
     private async Task WorkAsync(RaftQueueClient client, int number)
     {
         string queue = SmallQueue(number);
-        foreach (JobInfo job in await client.LeaseAsync(new LeaseRequest([queue]) { Wait = TimeSpan.FromSeconds(2) }))
+        foreach (JobInfo job in await client.Leases.LeaseAsync(new LeaseRequest([queue]) { Wait = TimeSpan.FromSeconds(2) }))
         {
-            await client.AckAsync(job.Lease!.Token!);
+            await client.Leases.AckAsync(job.Lease!.Token!);
             await client.EnqueueAsync(queue, new NewJob());
             Interlocked.Increment(ref _small);
         }

@@ -23,9 +23,9 @@ internal sealed class SteadyClient(Uri server)
         {
             _states[(await _client.EnqueueAsync("kept", new NewJob())).Id] = JobState.Ready;
             await _client.EnqueueAsync(queue, new NewJob());
-            foreach (JobInfo job in await _client.LeaseAsync(new LeaseRequest([queue])))
+            foreach (JobInfo job in await _client.Leases.LeaseAsync(new LeaseRequest([queue])))
             {
-                if ((await _client.AckAsync(job.Lease!.Token!)).Status == LeaseStatus.Ok)
+                if ((await _client.Leases.AckAsync(job.Lease!.Token!)).Status == LeaseStatus.Ok)
                     _states[job.Id] = JobState.Succeeded;
             }
         } while (!end.IsCancellationRequested);

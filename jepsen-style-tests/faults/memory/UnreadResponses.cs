@@ -29,16 +29,18 @@ internal sealed class UnreadResponses(ClusterNode node, Verdict verdict) : IDisp
     public async Task RunAsync(TimeSpan duration)
     {
         using RaftQueueClient admin = Connect(AdminToken);
-        string secret = (await admin.CreateTokenAsync(new NewToken("a", Roles, ["a-*"]) { Payloads = true })).Secret;
+        string secret = (
+            await admin.Administration.CreateTokenAsync(new NewToken("a", Roles, ["a-*"]) { Payloads = true })
+        ).Secret;
         using RaftQueueClient hostile = Connect(secret);
         using RaftQueueClient other = Connect(
-            (await admin.CreateTokenAsync(new NewToken("b", Roles, ["b-*"]) { Payloads = true })).Secret
+            (await admin.Administration.CreateTokenAsync(new NewToken("b", Roles, ["b-*"]) { Payloads = true })).Secret
         );
         string read = (await hostile.EnqueueAsync("a-read", LargeJob)).Id;
         string awaited = (await hostile.EnqueueAsync("a-awaited", LargeJob)).Id;
         await hostile.EnqueueAsync("a-running", new NewJob());
-        JobInfo running = (await hostile.LeaseAsync(new LeaseRequest(["a-running"]) { Lease = TimeSpan.FromHours(1) }))[0];
-        await hostile.PauseAsync("a-leased");
+        JobInfo running = (await hostile.Leases.LeaseAsync(new LeaseRequest(["a-running"]) { Lease = TimeSpan.FromHours(1) }))[0];
+        await hostile.Administration.PauseQueueAsync("a-leased");
         for (int i = 0; i < JobsToLease; i += 6)
             await hostile.EnqueueBatchAsync("a-leased", [.. Enumerable.Repeat(LargeJob, 6)]);
 
@@ -51,9 +53,12 @@ internal sealed class UnreadResponses(ClusterNode node, Verdict verdict) : IDisp
 
         // All long polls wake together.
         await admin.CancelAsync(awaited);
-        await admin.ResumeAsync("a-leased");
+        await admin.Administration.ResumeQueueAsync("a-leased");
         await WorkAsync(other, duration);
-        verdict.Check("the first team can still ack", (await hostile.AckAsync(running.Lease!.Token!)).Status == LeaseStatus.Ok);
+        verdict.Check(
+            "the first team can still ack",
+            (await hostile.Leases.AckAsync(running.Lease!.Token!)).Status == LeaseStatus.Ok
+        );
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(2));
         while (!_sockets.Exists(IsReset) && !patience.IsCancellationRequested)
             await WorkAsync(other, TimeSpan.FromSeconds(5));
@@ -101,8 +106,8 @@ internal sealed class UnreadResponses(ClusterNode node, Verdict verdict) : IDisp
             string id = (await client.EnqueueAsync("b-jobs", LargeJob)).Id;
             if (
                 (await client.GetJobAsync(id))?.Payload != LargeJob.Payload
-                || await client.LeaseAsync(new LeaseRequest(["b-jobs"])) is not [{ } job]
-                || (await client.AckAsync(job.Lease!.Token!)).Status != LeaseStatus.Ok
+                || await client.Leases.LeaseAsync(new LeaseRequest(["b-jobs"])) is not [{ } job]
+                || (await client.Leases.AckAsync(job.Lease!.Token!)).Status != LeaseStatus.Ok
             )
                 throw new IOException("The other team was not served.");
             PeakSocketMiB = Math.Max(PeakSocketMiB, QueuedBytes() >> 20);

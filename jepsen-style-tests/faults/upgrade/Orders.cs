@@ -30,8 +30,8 @@ internal sealed class Orders(IReadOnlyList<Uri> servers) : IDisposable
 
     public async Task StartAsync()
     {
-        await _client.PutLimitAsync("bank", concurrency: 8, scope: LimitScope.Cluster);
-        await _client.PutQueueAsync("notices", new QueueSettings { DeadLetterQueue = "undelivered" });
+        await _client.Administration.PutLimitAsync("bank", new() { Concurrency = 8, Scope = LimitScope.Cluster });
+        await _client.Administration.PutQueueAsync("notices", new QueueSettings { DeadLetterQueue = "undelivered" });
         await _client.PutScheduleAsync("tick", new NewSchedule("ticks") { Every = TimeSpan.FromSeconds(1) });
         var options = new WorkerOptions
         {
@@ -56,8 +56,8 @@ internal sealed class Orders(IReadOnlyList<Uri> servers) : IDisposable
         await _producers;
         foreach (string queue in s_steps)
         {
-            await Wait.UntilAsync(async () => (await _client.GetQueueAsync(queue))?.Counts.Succeeded >= _placed);
-            List<JobInfo> jobs = await _client.ListJobsAsync(new JobFilter { Queue = queue }).ToListAsync();
+            await Wait.UntilAsync(async () => (await _client.Administration.GetQueueAsync(queue))?.Counts.Succeeded >= _placed);
+            List<JobInfo> jobs = await _client.Administration.ListJobsAsync(new JobFilter { Queue = queue }).ToListAsync();
             int[] done = [.. jobs.Where(job => job.State == JobState.Succeeded).Select(_client.ReadPayload<int>).Order()];
             checks.That(
                 $"each of the {_placed} orders has exactly one job in '{queue}', and it succeeded",

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftQueue.Client;
 using RaftQueue.Client.Administration;
@@ -51,7 +50,7 @@ internal sealed class RollingUpgrade : IDisposable
         _cluster.Start();
         await _orders.StartAsync();
         await StepAsync("all nodes run the previous release", leader: 2);
-        int initialVersion = (await Client(2).GetClusterAsync()).ClusterVersion!.Value;
+        int initialVersion = (await Client(2).Administration.GetClusterAsync()).ClusterVersion!.Value;
         await _token.CreateAsync();
         await ExpectTestCommandAsync("the previous release lacks the new command", via: 1, "404 not_found");
 
@@ -73,7 +72,7 @@ internal sealed class RollingUpgrade : IDisposable
         await ExpectVersionAsync("the cluster version has not risen by itself", initialVersion);
         await ExpectTestCommandAsync("node 3 rejects the new command", via: 3, "409 upgrade_required");
 
-        _checks.That("the upgrade succeeds", await Client(1).UpgradeClusterAsync() == ClusterVersions.TestOnly);
+        _checks.That("the upgrade succeeds", await Client(1).Administration.UpgradeClusterAsync() == ClusterVersions.TestOnly);
         await StepAsync("the cluster version is raised", leader: 1);
         await ExpectVersionAsync("every node has the new cluster version", ClusterVersions.TestOnly);
         await ExpectTestCommandAsync("after the upgrade, the new command is applied", via: 2, "200");
@@ -149,7 +148,7 @@ internal sealed class RollingUpgrade : IDisposable
     {
         bool leads = await Wait.UntilAsync(() => TryLeadAsync(leader));
         bool advances = await _orders.AdvanceAsync();
-        await Client(leader).CheckpointAsync();
+        await Client(leader).Administration.CheckpointClusterAsync();
         bool agrees = await HaveSameStateAsync();
         _checks.That(name, leads && advances && agrees, $"leads: {leads}, jobs are done: {advances}, same state: {agrees}");
     }
@@ -158,7 +157,7 @@ internal sealed class RollingUpgrade : IDisposable
     {
         try
         {
-            await Client(id).TransferLeadershipAsync(id);
+            await Client(id).Administration.TransferLeadershipAsync(id);
             return true;
         }
         catch (RaftQueueException exception)
@@ -170,33 +169,33 @@ internal sealed class RollingUpgrade : IDisposable
 
     private async Task<bool> HaveSameStateAsync()
     {
-        foreach (ShardInfo shard in (await Client(1).GetClusterAsync()).Shards)
+        using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Bearer", ReleaseNode.AdminToken) } };
+        for (int shard = 0; shard < Shards; shard++)
         {
-            foreach (RaftQueueClient other in _clients.Skip(1))
+            JsonNode expected = (await StateHashAsync(_nodes[0], shard, query: ""))!;
+            foreach (ReleaseNode other in _nodes.Skip(1))
             {
-                string? hash = null;
+                JsonNode? hash = null;
                 await Wait.UntilAsync(async () =>
-                    (hash = await HashAtAsync(other, shard.Id, shard.StateHash!.Index)) is not null
+                    (hash = await StateHashAsync(other, shard, $"?hashAt={expected["index"]}")) is not null
                 );
-                if (hash != shard.StateHash!.Hash)
+                if (!JsonNode.DeepEquals(hash?["hash"], expected["hash"]))
                     return false;
             }
         }
 
         return true;
-    }
 
-    private static async Task<string?> HashAtAsync(RaftQueueClient node, int shard, long index)
-    {
-        using JsonDocument cluster = await node.GetJsonAsync($"v1/cluster?hashAt={index}");
-        return cluster.RootElement.GetProperty("shards")[shard].TryGetProperty("stateHash", out JsonElement hash)
-            ? hash.GetProperty("hash").GetString()
-            : null;
+        async Task<JsonNode?> StateHashAsync(ReleaseNode node, int shard, string query)
+        {
+            string cluster = await http.GetStringAsync(new Uri(node.Address, "v1/cluster" + query));
+            return JsonNode.Parse(cluster)!["shards"]![shard]!["stateHash"];
+        }
     }
 
     private async Task ExpectVersionAsync(string name, int version)
     {
-        ClusterInfo[] views = await Task.WhenAll(_clients.Select(client => client.GetClusterAsync()));
+        ClusterInfo[] views = await Task.WhenAll(_clients.Select(client => client.Administration.GetClusterAsync()));
         _checks.That(
             name,
             views.All(view => view.ClusterVersion == version),
@@ -209,7 +208,7 @@ internal sealed class RollingUpgrade : IDisposable
         string response;
         try
         {
-            response = $"version {await Client(via).UpgradeClusterAsync()}";
+            response = $"version {await Client(via).Administration.UpgradeClusterAsync()}";
         }
         catch (RaftQueueException exception)
         {
@@ -267,7 +266,7 @@ internal sealed class RollingUpgrade : IDisposable
     {
         string file = _nodes[0].DataDirectory + ".backup";
         await using (FileStream stream = File.Create(file))
-            await Client(1).BackupAsync(stream);
+            await Client(1).Administration.BackupClusterAsync(stream);
         ExpectRejectedCheck("backup", file);
     }
 

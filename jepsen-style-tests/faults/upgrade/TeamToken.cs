@@ -30,11 +30,11 @@ internal sealed class TeamToken(IReadOnlyList<Uri> servers, int shards, Checks c
         {
             try
             {
-                _secret = (await _admin.CreateTokenAsync(s_token)).Secret;
+                _secret = (await _admin.Administration.CreateTokenAsync(s_token)).Secret;
             }
             catch (RaftQueueException exception) when (exception.IsOutcomeUnknown)
             {
-                await _admin.DeleteTokenAsync(s_token.Name); // the secret is lost, if it was created
+                await _admin.Administration.DeleteTokenAsync(s_token.Name); // the secret is lost, if it was created
             }
         }
     }
@@ -54,14 +54,14 @@ internal sealed class TeamToken(IReadOnlyList<Uri> servers, int shards, Checks c
             "forbidden forbidden",
             await OnEveryNodeAsync(async client =>
                 $"{await CodeOfAsync(client.EnqueueAsync("payments", new NewJob()))} "
-                + await CodeOfAsync(client.LeaseAsync(new LeaseRequest(["payments"])))
+                + await CodeOfAsync(client.Leases.LeaseAsync(new LeaseRequest(["payments"])))
             )
         );
     }
 
     public async Task RevokeAsync()
     {
-        checks.That("the token is revoked", await _admin.DeleteTokenAsync(s_token.Name));
+        checks.That("the token is revoked", await _admin.Administration.DeleteTokenAsync(s_token.Name));
         foreach (string queue in Queues)
         {
             string[] codes = await OnEveryNodeAsync(client => CodeOfAsync(client.EnqueueAsync(queue, new NewJob())));
@@ -73,7 +73,7 @@ internal sealed class TeamToken(IReadOnlyList<Uri> servers, int shards, Checks c
         bool isAudited = await Wait.UntilAsync(async () =>
         {
             entries = await _admin
-                .ListAuditAsync()
+                .Administration.ListAuditEntriesAsync()
                 .Select(entry => $"{entry.Token} {entry.Action} {entry.Outcome}")
                 .ToListAsync();
             return entries.Intersect(expected).SequenceEqual(expected);
@@ -94,8 +94,8 @@ internal sealed class TeamToken(IReadOnlyList<Uri> servers, int shards, Checks c
     private static async Task<JobState?> CompleteJobAsync(RaftQueueClient client, string queue)
     {
         EnqueuedJob job = await client.EnqueueAsync(queue, new NewJob());
-        foreach (JobInfo leased in await client.LeaseAsync(new LeaseRequest([queue]) { Wait = TimeSpan.FromSeconds(20) }))
-            await client.AckAsync(leased.Lease!.Token!);
+        foreach (JobInfo leased in await client.Leases.LeaseAsync(new LeaseRequest([queue]) { Wait = TimeSpan.FromSeconds(20) }))
+            await client.Leases.AckAsync(leased.Lease!.Token!);
         return (await client.GetJobAsync(job.Id))?.State;
     }
 

@@ -13,8 +13,8 @@ builder.Services.AddJobHandler<Order, ShipmentHandler>("shipments");
 WebApplication app = builder.Build();
 
 RaftQueueClient queue = app.Services.GetRequiredService<RaftQueueClient>();
-await queue.PutLimitAsync("bank", rate: new QueueRate(2, TimeSpan.FromSeconds(1)) { Burst = 2 });
-await queue.PutQueueAsync("payments", new QueueSettings { DeadLetterQueue = "declined" });
+await queue.Administration.PutLimitAsync("bank", new() { Rate = new QueueRate(2, TimeSpan.FromSeconds(1)) { Burst = 2 } });
+await queue.Administration.PutQueueAsync("payments", new QueueSettings { DeadLetterQueue = "declined" });
 
 app.MapPost("/orders", async (Order order) =>
 {

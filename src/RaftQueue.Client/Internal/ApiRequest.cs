@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Text.Json.Serialization.Metadata;
 
 namespace RaftQueue.Client;
 
@@ -73,6 +74,23 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     /// Whether an attempt may be abandoned because its server is not ready. Long work, such as a backup, would start over.
     /// </summary>
     public bool CanMove => IsRepeatable && ProcessingTime == TimeSpan.Zero;
+
+    public static string QueuePath(string queue) => "v1/queues/" + Uri.EscapeDataString(queue);
+
+    public static string JobPath(string id) => "v1/jobs/" + Uri.EscapeDataString(id);
+
+    public static string SchedulePath(string name) => "v1/schedules/" + Uri.EscapeDataString(name);
+
+    public static string LimitPath(string name) => "v1/limits/" + Uri.EscapeDataString(name);
+
+    public static string QuotaPath(string pattern) => "v1/quotas/" + Uri.EscapeDataString(pattern);
+
+    public static string TokenPath(string name) => "v1/tokens/" + Uri.EscapeDataString(name);
+
+    public static string NewKey() => Guid.NewGuid().ToString("N");
+
+    public static ApiRequest Post<T>(string path, T body, JsonTypeInfo<T> type, string? key) =>
+        new(HttpMethod.Post, path) { Body = RequestBody.Serialize(body, type), IdempotencyKey = key };
 
     public static ApiRequest ForLease(LeaseRequest request, string? key) =>
         new(HttpMethod.Post, "v1/leases")

@@ -41,8 +41,8 @@ namespace RaftQueue.Client;
 [JsonSerializable(typeof(OperationReply))]
 [JsonSerializable(typeof(OperationInfo))]
 [JsonSerializable(typeof(NewSchedule))]
-[JsonSerializable(typeof(LimitRequest))]
-[JsonSerializable(typeof(QuotaRequest))]
+[JsonSerializable(typeof(LimitSettings))]
+[JsonSerializable(typeof(QuotaSettings))]
 [JsonSerializable(typeof(Flow))]
 [JsonSerializable(typeof(ClusterInfo))]
 [JsonSerializable(typeof(LeaderRequest))]
@@ -148,10 +148,6 @@ internal sealed record BulkRequest(JobFilter Filter, BulkAction Action, bool All
 internal sealed record RetryRequest(bool Force, JsonText? ResumeState = null);
 
 internal sealed record CompleteRequest(JsonText? Result, string? Error);
-
-internal sealed record LimitRequest(long? Concurrency, QueueRate? Rate, LimitScope Scope);
-
-internal sealed record QuotaRequest(long? MaxQueues, long? MaxBytes);
 
 internal sealed record OperationReply(string Operation);
 

@@ -76,7 +76,7 @@ internal sealed partial class JobRun
         try
         {
             LeaseResult result = await (
-                withLogs ? ExtendWithLogsAsync(extend, HandlerToken) : _client.ExtendAsync(extend, HandlerToken)
+                withLogs ? ExtendWithLogsAsync(extend, HandlerToken) : _client.Leases.ExtendAsync(extend, HandlerToken)
             ).ConfigureAwait(false);
             OnStateSent(state, sequence, result);
             if (result.Status == LeaseStatus.Ok || result.MayFinish)
@@ -105,7 +105,7 @@ internal sealed partial class JobRun
 
         try
         {
-            LeaseResult result = await _client.ExtendAsync(extend, cancellationToken).ConfigureAwait(false);
+            LeaseResult result = await _client.Leases.ExtendAsync(extend, cancellationToken).ConfigureAwait(false);
             lock (_lock)
                 ConfirmLogs(extend, result);
             return result;

@@ -1,3 +1,5 @@
+using static RaftQueue.Client.ApiRequest;
+
 namespace RaftQueue.Client;
 
 public sealed partial class RaftQueueClient
@@ -25,7 +27,7 @@ public sealed partial class RaftQueueClient
     }
 
     private Task<JobInfo?> SendCompletionAsync(string id, CompleteRequest request, CancellationToken cancellationToken) =>
-        FindAsync(
+        _api.FindAsync(
             Post(JobPath(id) + "/complete", request, ClientJson.Relaxed.CompleteRequest, NewKey()),
             "job_not_found",
             ClientJson.Default.JobInfo,

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using RaftQueue.Client;
 
@@ -27,6 +28,7 @@ internal static class ClientRegistry
             );
         }
 
+        services.TryAddKeyedSingleton(clientName, (provider, _) => Resolve(provider, clientName).Administration);
         return services.AddKeyedSingleton(clientName, (provider, _) => Create(provider, options(provider)));
     }
 

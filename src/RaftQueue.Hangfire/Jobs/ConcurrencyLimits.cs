@@ -40,14 +40,13 @@ internal sealed class ConcurrencyLimits(RaftQueueStorage storage)
     {
         try
         {
-            if (await storage.Client.GetLimitAsync(Pattern, cancellationToken).ConfigureAwait(false) is null)
+            if (await storage.Client.Administration.GetLimitAsync(Pattern, cancellationToken).ConfigureAwait(false) is null)
             {
                 await storage
-                    .Client.PutLimitAsync(
+                    .Client.Administration.PutLimitAsync(
                         Pattern,
-                        concurrency: 1,
-                        scope: LimitScope.Cluster,
-                        cancellationToken: cancellationToken
+                        new() { Concurrency = 1, Scope = LimitScope.Cluster },
+                        cancellationToken
                     )
                     .ConfigureAwait(false);
             }

@@ -34,7 +34,7 @@ internal static class Continuations
     /// </summary>
     public static async Task CancelDescendantsAsync(RaftQueueClient client, string id)
     {
-        Flow? flow = await client.GetFlowAsync(id).ConfigureAwait(false);
+        Flow? flow = await client.Administration.GetFlowAsync(id).ConfigureAwait(false);
         ILookup<string, string> children = (flow?.Jobs ?? [])
             .Where(job => job is { State: JobState.Dead, Reason: DependencyReason, DependsOn: [_] })
             .ToLookup(job => job.DependsOn[0], job => job.Id, StringComparer.Ordinal);

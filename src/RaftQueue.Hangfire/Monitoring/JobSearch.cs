@@ -49,7 +49,7 @@ internal sealed class JobSearch(RaftQueueClient client, LocalLeases leases)
         JobFilter filter = states is null ? Candidates : Candidates with { States = states };
         if (queue is not null)
             filter = filter with { Queue = queue };
-        await foreach (JobInfo listed in client.ListJobsAsync(filter).ConfigureAwait(false))
+        await foreach (JobInfo listed in client.Administration.ListJobsAsync(filter).ConfigureAwait(false))
         {
             if (await ClassifyAsync(listed).ConfigureAwait(false) is { } job)
                 yield return job;
@@ -60,7 +60,7 @@ internal sealed class JobSearch(RaftQueueClient client, LocalLeases leases)
     public async Task<List<QueueInfo>> QueuesAsync()
     {
         List<QueueInfo> queues = [];
-        foreach (QueueInfo queue in await client.GetQueuesAsync().ConfigureAwait(false))
+        foreach (QueueInfo queue in await client.Administration.GetQueuesAsync().ConfigureAwait(false))
         {
             if (
                 _knownQueues.ContainsKey(queue.Name) || await ListAsync(states: null, queue.Name).AnyAsync().ConfigureAwait(false)

@@ -197,7 +197,7 @@ internal sealed class JobExecutor : IDisposable
         try
         {
             LeaseResult result = await _storage
-                .Client.ExtendAsync(new Extend(running.Token, AckLease, progress))
+                .Client.Leases.ExtendAsync(new Extend(running.Token, AckLease, progress))
                 .ConfigureAwait(false);
             return result.Status == LeaseStatus.Ok ? null : result.Detail ?? result.Status.ToString();
         }

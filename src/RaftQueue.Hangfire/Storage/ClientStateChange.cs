@@ -74,8 +74,10 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
             States = [tagged.State],
             Tags = [tag],
         };
-        string operation = await _client.ChangeJobsAsync(filter, BulkAction.Delete).ConfigureAwait(false);
-        while (await _client.GetOperationAsync(operation).ConfigureAwait(false) is { State: OperationState.Running })
+        string operation = await _client.Administration.ChangeJobsAsync(filter, BulkAction.Delete).ConfigureAwait(false);
+        while (
+            await _client.Administration.GetOperationAsync(operation).ConfigureAwait(false) is { State: OperationState.Running }
+        )
             await BlockingCalls.DelayAsync(RemovalPollInterval, CancellationToken.None).ConfigureAwait(false);
         return await _client.GetJobAsync(job.Id).ConfigureAwait(false) is null ? job : throw Requeued();
 

@@ -45,7 +45,7 @@ internal sealed class RecurringJobs(StorageConnection connection)
             :
             [
                 .. Blocking
-                    .Wait(() => _client.GetSchedulesAsync())
+                    .Wait(() => _client.Administration.GetSchedulesAsync())
                     .Where(schedule => schedule.Name.StartsWith(NamePrefix, StringComparison.Ordinal))
                     .Select(schedule => PayloadOf(schedule)?.Recurring?.Id)
                     .OfType<string>(),
@@ -57,7 +57,7 @@ internal sealed class RecurringJobs(StorageConnection connection)
     /// </summary>
     public Dictionary<string, string>? Read(string id)
     {
-        ScheduleInfo? schedule = Blocking.Wait(() => _client.GetScheduleAsync(NameOf(id)));
+        ScheduleInfo? schedule = Blocking.Wait(() => _client.Administration.GetScheduleAsync(NameOf(id)));
         if (schedule is null || PayloadOf(schedule) is not { Recurring: { } recurring } payload)
             return _observed[id] = null;
         var fields = new Dictionary<string, string>(StringComparer.Ordinal)

@@ -11,7 +11,7 @@ internal sealed record ServerLoad(double ProcessorSeconds, double ResidentBytes)
 {
     public static async Task<ServerLoad> ReadAsync(RaftQueueClient client)
     {
-        string metrics = await client.GetMetricsAsync();
+        string metrics = await client.Api.GetMetricsAsync();
         return new ServerLoad(Sum("dotnet_process_cpu_time_seconds_total"), Sum("dotnet_process_memory_working_set_bytes"));
 
         double Sum(string name) =>

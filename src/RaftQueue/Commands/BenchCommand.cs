@@ -109,7 +109,7 @@ internal static class BenchCommand
         ClusterInfo? cluster = null;
         try
         {
-            cluster = await run.Client.GetClusterAsync();
+            cluster = await run.Client.Administration.GetClusterAsync();
         }
         catch (RaftQueueException exception) when (exception.Code == "forbidden")
         {

@@ -64,7 +64,7 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
     /// </summary>
     public async Task<int> ShowAsync<T>(string path, JsonTypeInfo<T> type, Action<T> write)
     {
-        using JsonDocument response = await Client.GetJsonAsync(path);
+        using JsonDocument response = await Client.Api.GetJsonAsync(path);
         Show(response, type, write);
         return ExitCode.Success;
     }
@@ -110,7 +110,7 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
         string? cursor = "";
         while (cursor is not null)
         {
-            using JsonDocument page = await Client.GetJsonAsync(path + cursor);
+            using JsonDocument page = await Client.Api.GetJsonAsync(path + cursor);
             if (!page.RootElement.TryGetProperty("searchedPercent", out JsonElement percent))
                 progress.End();
             else if (progress.IsDue)

@@ -20,7 +20,9 @@ internal static class EventsCommand
 
     private static async Task<int> RunAsync(ClientCommand run)
     {
-        await foreach (JobEvent jobEvent in run.Client.WatchAsync(run.Parsed.GetValue(Queue)))
+        await foreach (
+            JobEvent jobEvent in run.Client.Administration.WatchJobsAsync(new() { Queue = run.Parsed.GetValue(Queue) })
+        )
             Write(jobEvent, run.IsJson);
         return ExitCode.Success;
     }

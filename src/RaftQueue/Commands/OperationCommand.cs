@@ -13,7 +13,7 @@ internal static class OperationCommand
     public static async Task<int> FollowAsync(ClientCommand run, string id)
     {
         var progress = new ProgressLine(period: null);
-        while (await run.Client.GetOperationAsync(id) is { } operation)
+        while (await run.Client.Administration.GetOperationAsync(id) is { } operation)
         {
             if (operation.State == OperationState.Done)
             {

@@ -45,7 +45,11 @@ internal static class QueueNames
             using RaftQueueClient client = new ClientSettings().Connect(context.ParseResult);
             return
             [
-                .. client.GetQueuesAsync(timeout.Token).GetAwaiter().GetResult().Select(queue => new CompletionItem(queue.Name)),
+                .. client
+                    .Administration.GetQueuesAsync(timeout.Token)
+                    .GetAwaiter()
+                    .GetResult()
+                    .Select(queue => new CompletionItem(queue.Name)),
             ];
         }
         catch (Exception exception) when (exception is RaftQueueException or OperationCanceledException or UsageException)

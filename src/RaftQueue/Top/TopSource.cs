@@ -18,7 +18,7 @@ internal sealed class TopSource(ClientCommand run)
 
     public async Task<TopSnapshot> ReadAsync()
     {
-        IReadOnlyList<QueueInfo> queues = await run.Client.GetQueuesAsync();
+        IReadOnlyList<QueueInfo> queues = await run.Client.Administration.GetQueuesAsync();
         double seconds = _sampledAt == 0 ? double.PositiveInfinity : Stopwatch.GetElapsedTime(_sampledAt).TotalSeconds;
         _sampledAt = Stopwatch.GetTimestamp();
         QueueRates[] rates =
@@ -31,12 +31,12 @@ internal sealed class TopSource(ClientCommand run)
         _before = queues.ToDictionary(queue => queue.Name, StringComparer.Ordinal);
 
         IEnumerable<JobInfo> running = queues.Any(queue => queue.Counts.Leased > 0)
-            ? await run.Client.ListJobsAsync(Leased, includeContent: false).Take(MaxJobs).ToListAsync()
+            ? await run.Client.Administration.ListJobsAsync(Leased, new() { IncludeContent = false }).Take(MaxJobs).ToListAsync()
             : [];
-        ClusterInfo cluster = await run.Client.GetClusterAsync();
+        ClusterInfo cluster = await run.Client.Administration.GetClusterAsync();
         ShardInfo shard = cluster.Shards[0];
         if (shard.Members.FirstOrDefault(member => member.Id == shard.Leader && member.Id != cluster.NodeId) is { } leader)
-            cluster = await run.QueryNodeAsync(leader.Http, node => node.GetClusterAsync()) ?? cluster;
+            cluster = await run.QueryNodeAsync(leader.Http, node => node.Administration.GetClusterAsync()) ?? cluster;
         return new TopSnapshot(rates, [.. running.OrderBy(job => job.StartedAt)], cluster);
     }
 

@@ -11,7 +11,7 @@ public sealed partial class RelayTests
     public async Task AForwardedJobBecomesARecordWithItsGroupAsTheKey()
     {
         const string Trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
-        CreatedToken token = await _client.CreateTokenAsync(new NewToken("shapes", [TokenRole.Work], ["shapes"]));
+        CreatedToken token = await _client.Administration.CreateTokenAsync(new NewToken("shapes", [TokenRole.Work], ["shapes"]));
         var headers = new Dictionary<string, string> { ["traceparent"] = Trace, ["raftqueue-job-id"] = "forged" };
         IReadOnlyList<EnqueuedJob> jobs = await _client.EnqueueBatchAsync(
             "shapes",
@@ -56,7 +56,7 @@ public sealed partial class RelayTests
         Assert.Null(Assert.Single(records, record => record.Key is null).Value);
         Message<string, string> grace = Assert.Single(records, record => record.Key == "grace");
         Assert.Equal("application/cloudevents+json", MockKafka.Header(grace, "content-type"));
-        Assert.Equal(4, (await _client.GetQueueAsync("shapes"))!.Counts.Succeeded);
+        Assert.Equal(4, (await _client.Administration.GetQueueAsync("shapes"))!.Counts.Succeeded);
     }
 
     [Fact]

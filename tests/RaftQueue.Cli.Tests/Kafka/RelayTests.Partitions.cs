@@ -117,5 +117,7 @@ public sealed partial class RelayTests
     }
 
     private Task UntilSucceededAsync(string queue, int count) =>
-        Run.UntilAsync($"{count} jobs succeed", async () => (await _client.GetQueueAsync(queue))!.Counts.Succeeded == count);
+        Run.UntilAsync($"{count} jobs succeed", async () =>
+            (await _client.Administration.GetQueueAsync(queue))!.Counts.Succeeded == count
+        );
 }

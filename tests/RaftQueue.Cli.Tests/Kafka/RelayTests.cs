@@ -29,7 +29,7 @@ public sealed partial class RelayTests(TokenCluster cluster) : IClassFixture<Tok
     [Fact]
     public async Task JobsArriveUnderTheirKeysWithoutTheirPayloads()
     {
-        CreatedToken token = await _client.CreateTokenAsync(new NewToken("ends", [TokenRole.Read], ["ends"]));
+        CreatedToken token = await _client.Administration.CreateTokenAsync(new NewToken("ends", [TokenRole.Read], ["ends"]));
         using Relay relay = Start("ends", "--queue", "ends", "--token", token.Secret);
         await relay.WaitForOutputAsync("no earlier position");
         string[] jobs = await FinishAsync("ends", 2, job => job == 1);
@@ -58,7 +58,9 @@ public sealed partial class RelayTests(TokenCluster cluster) : IClassFixture<Tok
     [InlineData("--payload", "created with --payloads")]
     public async Task TheRelayDoesNotStartIfItsTokenHidesWhatItMustPublish(string option, string error)
     {
-        CreatedToken token = await _client.CreateTokenAsync(new NewToken("limited", [TokenRole.Read], ["limited-*"]));
+        CreatedToken token = await _client.Administration.CreateTokenAsync(
+            new NewToken("limited", [TokenRole.Read], ["limited-*"])
+        );
         using Relay relay = Start("limited", option, "--token", token.Secret);
         await relay.WaitForOutputAsync(error);
         Assert.Equal(0, relay.Count("no earlier position"));
@@ -118,7 +120,7 @@ public sealed partial class RelayTests(TokenCluster cluster) : IClassFixture<Tok
         }
 
         string[] missed = await FinishAsync("gap", 10);
-        await _client.CheckpointAsync(); // After a restart, the nodes have only the events that follow this checkpoint.
+        await _client.Administration.CheckpointClusterAsync(); // After a restart, the nodes have only the events that follow this checkpoint.
         await cluster.StopAsync();
         await cluster.StartAsync();
         using Relay next = Start("gap", "--queue", "gap", "--payload");
@@ -182,7 +184,7 @@ public sealed partial class RelayTests(TokenCluster cluster) : IClassFixture<Tok
         );
         for (int done = 0; done < count; )
         {
-            IReadOnlyList<JobInfo> leased = await _client.LeaseAsync(
+            IReadOnlyList<JobInfo> leased = await _client.Leases.LeaseAsync(
                 new LeaseRequest([queue]) { MaxJobs = 50, Wait = TimeSpan.FromSeconds(5) }
             );
             ILookup<bool, string> tokens = leased
@@ -190,8 +192,8 @@ public sealed partial class RelayTests(TokenCluster cluster) : IClassFixture<Tok
                 .ToLookup(job => job.IsDead, job => job.Token!);
             LeaseResult[] results =
             [
-                .. await _client.AckAsync([.. tokens[false].Select(token => new Ack(token))]),
-                .. await _client.NackAsync([.. tokens[true].Select(token => new Nack(token, error) { Dead = true })]),
+                .. await _client.Leases.AckAsync([.. tokens[false].Select(token => new Ack(token))]),
+                .. await _client.Leases.NackAsync([.. tokens[true].Select(token => new Nack(token, error) { Dead = true })]),
             ];
             Assert.All(results, result => Assert.Equal(LeaseStatus.Ok, result.Status));
             done += leased.Count;

@@ -11,8 +11,8 @@ public sealed class BulkCommandTests(LocalCluster cluster) : IClassFixture<Local
     {
         using var client = new RaftQueueClient(cluster.Http(1));
         (await cluster.CommandAsync("enqueue", "outage", "1")).Ok();
-        JobInfo job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["outage"])));
-        await client.NackAsync(new Nack(job.Lease!.Token!) { Delay = TimeSpan.FromHours(1) });
+        JobInfo job = Assert.Single(await client.Leases.LeaseAsync(new LeaseRequest(["outage"])));
+        await client.Leases.NackAsync(new Nack(job.Lease!.Token!) { Delay = TimeSpan.FromHours(1) });
         Assert.Contains("--retrying", (await cluster.CommandAsync("job", "retry", job.Id)).Error, StringComparison.Ordinal);
         Assert.Contains("--retrying", (await cluster.CommandAsync("jobs", "retry", "outage")).Error, StringComparison.Ordinal);
         Assert.Equal("1 job", (await cluster.CommandAsync("jobs", "retry", "outage", "--retrying")).Ok());
@@ -25,7 +25,7 @@ public sealed class BulkCommandTests(LocalCluster cluster) : IClassFixture<Local
         using var client = new RaftQueueClient(cluster.Http(1));
         foreach (string type in new[] { "a", "a", "b" })
             (await cluster.CommandAsync("enqueue", "reached", "1", "--type", type)).Ok();
-        Assert.Single(await client.LeaseAsync(new LeaseRequest(["reached"])));
+        Assert.Single(await client.Leases.LeaseAsync(new LeaseRequest(["reached"])));
         Run.Result result = await cluster.CommandAsync("jobs", "cancel", "reached", "--type", "a");
         Assert.Equal("2 jobs", result.Ok());
         Assert.DoesNotContain("match", result.Error, StringComparison.Ordinal);

@@ -40,7 +40,7 @@ public sealed class DevPortTests : IDisposable
             await client.EnqueueAsync("q", "after");
             Assert.Equal(
                 Enumerable.Range(second, nodes).Select(port => $"http://127.0.0.1:{port}"),
-                (await client.GetClusterAsync()).Shards[0].Members.Select(member => member.Http)
+                (await client.Administration.GetClusterAsync()).Shards[0].Members.Select(member => member.Http)
             );
         });
         Assert.Contains(

@@ -18,9 +18,9 @@ public sealed class MoreShardsTests : IDisposable
     public async Task TheStatusMayGainShards()
     {
         using var client = new RaftQueueClient(new RaftQueueClientOptions { Servers = [new Uri(_server.Address)] });
-        Assert.Single((await client.GetClusterAsync()).Shards);
+        Assert.Single((await client.Administration.GetClusterAsync()).Shards);
         _server.Cluster = """{"clusterId":"c","shards":[{"id":0,"members":[{"id":1}]},{"id":1,"members":[]}]}""";
-        Assert.Equal([0, 1], (await client.GetClusterAsync()).Shards.Select(shard => shard.Id));
+        Assert.Equal([0, 1], (await client.Administration.GetClusterAsync()).Shards.Select(shard => shard.Id));
         Assert.Matches("shard 1: leader unknown", (await Run.ToEndAsync("cluster", "--server", _server.Address)).Ok());
     }
 
@@ -29,7 +29,7 @@ public sealed class MoreShardsTests : IDisposable
     {
         using var timeout = new CancellationTokenSource(Run.DefaultTimeout);
         using var client = new RaftQueueClient(new RaftQueueClientOptions { Servers = [new Uri(_server.Address)] });
-        IAsyncEnumerable<JobEvent> events = client.WatchAsync(after: "6", cancellationToken: timeout.Token);
+        IAsyncEnumerable<JobEvent> events = client.Administration.WatchJobsAsync(new() { After = "6" }, timeout.Token);
         Assert.Equal(Ids, await events.Take(2).Select(each => each.Id).ToArrayAsync(timeout.Token));
 
         using Process command = Run.Start(environment: null, "events", "--server", _server.Address);

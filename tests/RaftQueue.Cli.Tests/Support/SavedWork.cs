@@ -25,7 +25,7 @@ internal sealed class SavedWork
     public static async Task<SavedWork> CreateAsync(RaftQueueClient client)
     {
         var work = new SavedWork();
-        await client.ChangeQueueAsync(
+        await client.Administration.ChangeQueueAsync(
             Queue,
             new QueueSettings
             {
@@ -36,9 +36,9 @@ internal sealed class SavedWork
         await client.PutScheduleAsync("saved", new NewSchedule(Queue) { Cron = "0 5 1 1 *", TimeZone = "Europe/Berlin" });
         for (int i = 0; i < 3; i++)
             await client.EnqueueAsync(Queue, Job($"{i}"));
-        IReadOnlyList<JobInfo> leased = await client.LeaseAsync(new LeaseRequest([Queue]) { MaxJobs = 2 });
-        await client.AckAsync(leased[0].Lease!.Token!, JsonText.FromString("done"));
-        await client.NackAsync(new Nack(leased[1].Lease!.Token!, "broken") { Dead = true });
+        IReadOnlyList<JobInfo> leased = await client.Leases.LeaseAsync(new LeaseRequest([Queue]) { MaxJobs = 2 });
+        await client.Leases.AckAsync(new Ack(leased[0].Lease!.Token!, JsonText.FromString("done")));
+        await client.Leases.NackAsync(new Nack(leased[1].Lease!.Token!, "broken") { Dead = true });
         await client.CancelAsync((await client.EnqueueAsync(Queue, Job("3"))).Id);
         work._unique = await client.EnqueueAsync(Queue, UniqueJob);
         work._keyed = await client.EnqueueAsync(Queue, Job("4"), idempotencyKey: "once");
@@ -49,7 +49,7 @@ internal sealed class SavedWork
                 Retry = new RetryOptions { Base = TimeSpan.FromMilliseconds(1), Jitter = 0 },
             }
         );
-        work._held = Assert.Single(await client.LeaseAsync(new LeaseRequest(["held"]) { Lease = TimeSpan.FromHours(12) }));
+        work._held = Assert.Single(await client.Leases.LeaseAsync(new LeaseRequest(["held"]) { Lease = TimeSpan.FromHours(12) }));
         foreach (string path in s_paths)
             work._shown.Add(path, await ShowAsync(client, path));
         return work;
@@ -61,7 +61,9 @@ internal sealed class SavedWork
     /// </summary>
     public async Task WatchAsync(RaftQueueClient client)
     {
-        await using IAsyncEnumerator<JobEvent> events = client.WatchAsync("watched").GetAsyncEnumerator();
+        await using IAsyncEnumerator<JobEvent> events = client
+            .Administration.WatchJobsAsync(new() { Queue = "watched" })
+            .GetAsyncEnumerator();
         Task<bool> next = events.MoveNextAsync().AsTask();
         while (!next.IsCompleted)
             await client.EnqueueAsync("watched", new NewJob());
@@ -75,13 +77,17 @@ internal sealed class SavedWork
     /// </summary>
     public async Task AssertRestoredAsync(RaftQueueClient copy)
     {
-        await using IAsyncEnumerator<JobEvent> events = copy.WatchAsync("watched", _lastEvent).GetAsyncEnumerator();
+        await using IAsyncEnumerator<JobEvent> events = copy
+            .Administration.WatchJobsAsync(new() { Queue = "watched", After = _lastEvent })
+            .GetAsyncEnumerator();
         Assert.True(await events.MoveNextAsync() && events.Current.IsGap);
         JobInfo? held = await copy.GetJobAsync(_held.Id);
         Assert.True(held!.Version > _held.Version + 1_000_000);
         foreach (string path in s_paths)
             Assert.Equal(_shown[path], await ShowAsync(copy, path));
-        JobInfo again = Assert.Single(await copy.LeaseAsync(new LeaseRequest(["held"]) { Wait = TimeSpan.FromSeconds(30) }));
+        JobInfo again = Assert.Single(
+            await copy.Leases.LeaseAsync(new LeaseRequest(["held"]) { Wait = TimeSpan.FromSeconds(30) })
+        );
         Assert.Equal((_held.Id, 2), (again.Id, again.Attempt));
         Assert.True(again.Lease!.Fence > _held.Lease!.Fence + 1_000_000);
         EnqueuedJob duplicate = await copy.EnqueueAsync(Queue, UniqueJob);
@@ -96,7 +102,7 @@ internal sealed class SavedWork
     /// <summary>Returns the resource without the fields that change over time.</summary>
     private static async Task<string> ShowAsync(RaftQueueClient client, string path)
     {
-        using JsonDocument response = await client.GetJsonAsync(path);
+        using JsonDocument response = await client.Api.GetJsonAsync(path);
         JsonObject shown = JsonObject.Create(response.RootElement)!;
         shown.Remove("oldestReadyAgeMs");
         shown.Remove("oldestGroupBlockedAgeMs");

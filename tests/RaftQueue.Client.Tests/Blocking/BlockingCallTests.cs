@@ -52,7 +52,7 @@ public sealed class BlockingCallTests : IDisposable
     {
         using RaftQueueClient client = Serve(_ => (response, false));
         Assert.ThrowsAny<OperationCanceledException>(() =>
-            BlockingCalls.Run(timeout => client.GetQueueAsync("q", timeout), TimeSpan.FromMilliseconds(200))
+            BlockingCalls.Run(timeout => client.Administration.GetQueueAsync("q", timeout), TimeSpan.FromMilliseconds(200))
         );
     }
 
@@ -66,7 +66,7 @@ public sealed class BlockingCallTests : IDisposable
             return ("HTTP/1.1 200 OK\r\n\r\n{", false);
         });
         Assert.ThrowsAny<OperationCanceledException>(() =>
-            BlockingCalls.Run(() => client.GetQueueAsync("q", cancellation.Token))
+            BlockingCalls.Run(() => client.Administration.GetQueueAsync("q", cancellation.Token))
         );
     }
 
@@ -116,7 +116,7 @@ public sealed class BlockingCallTests : IDisposable
     private static QueueInfo GetQueue(RaftQueueClient client) =>
         BlockingCalls.Run(() =>
         {
-            Task<QueueInfo?> call = client.GetQueueAsync("q");
+            Task<QueueInfo?> call = client.Administration.GetQueueAsync("q");
             Assert.True(call.IsCompleted);
             return call;
         })!;

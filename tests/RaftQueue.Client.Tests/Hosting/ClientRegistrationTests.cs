@@ -50,7 +50,7 @@ public sealed class ClientRegistrationTests
         using var handler = new RecordingHandler();
         builder.AddRaftQueueClient("queue", settings => settings.Handler = handler);
         using IHost host = builder.Build();
-        await host.Services.GetRequiredService<RaftQueueClient>().GetSchedulesAsync();
+        await host.Services.GetRequiredService<RaftQueueClient>().Administration.GetSchedulesAsync();
         Assert.Equal(("a:1", authorization), handler.Seen);
     }
 

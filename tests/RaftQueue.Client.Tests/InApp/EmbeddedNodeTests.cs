@@ -72,7 +72,7 @@ public sealed class EmbeddedNodeTests : IDisposable
         {
             id = (await ClientOf(host).EnqueueAsync("mail", "Ada")).Id;
             for (int i = 0; i < checkpoints; i++)
-                await ClientOf(host).BackupAsync(Stream.Null);
+                await ClientOf(host).Administration.BackupClusterAsync(Stream.Null);
             for (int i = 0; i < 20; i++)
                 await ClientOf(host).EnqueueAsync("mail", "Grace");
         }
@@ -104,7 +104,7 @@ public sealed class EmbeddedNodeTests : IDisposable
             await ClientOf(host).EnqueueAsync("mail", payload, cancellationToken: token)
         );
         await ClientOf(host).EnqueueManyAsync("mail", Enumerable.Repeat(payload, 10));
-        Assert.Equal(160, (await ClientOf(host).GetQueueAsync("mail"))!.EnqueuedTotal);
+        Assert.Equal(160, (await ClientOf(host).Administration.GetQueueAsync("mail"))!.EnqueuedTotal);
     }
 
     [Fact]

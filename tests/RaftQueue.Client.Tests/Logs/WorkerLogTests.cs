@@ -107,7 +107,7 @@ public sealed class WorkerLogTests
         var accepted = new List<string>();
         Task<LeaseResult>[] batched = [];
         RaftQueueClient? client = null;
-        Task<LeaseResult> AckAsync(string token) => client!.AckAsync(new Ack(token) { Logs = [new NewLogLine(token)] });
+        Task<LeaseResult> AckAsync(string token) => client!.Leases.AckAsync(new Ack(token) { Logs = [new NewLogLine(token)] });
         var servers = new FakeServers(request =>
         {
             // These calls are made while the first request is in flight, so they form one batch.
@@ -144,10 +144,10 @@ public sealed class WorkerLogTests
             request.Path == "/v1/jobs/j/logs" ? FakeServers.Json(200, Log) : FakeServers.Problem(404, "job_not_found")
         );
         using RaftQueueClient client = servers.Client();
-        JobLog log = (await client.GetJobLogsAsync("j"))!;
+        JobLog log = (await client.Administration.GetJobLogsAsync("j"))!;
         Assert.Equal([new JobLogLine(2, DateTimeOffset.UnixEpoch, "info", "a")], log.Lines);
         Assert.Equal(3, log.Dropped);
-        Assert.Null(await client.GetJobLogsAsync("other"));
+        Assert.Null(await client.Administration.GetJobLogsAsync("other"));
     }
 
     internal static string[] Lines(JsonElement item) =>

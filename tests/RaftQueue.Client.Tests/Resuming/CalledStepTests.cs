@@ -78,7 +78,7 @@ public sealed class CalledStepTests : ResumingFixture
 
     private async Task<string> ReadWarningsAsync()
     {
-        JobLog? log = await Client.GetJobLogsAsync(Parent.Id);
+        JobLog? log = await Client.Administration.GetJobLogsAsync(Parent.Id);
         return string.Join('\n', log!.Lines.Where(line => line.Level == "warning").Select(line => line.Message));
     }
 }

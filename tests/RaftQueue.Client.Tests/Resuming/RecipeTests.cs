@@ -212,7 +212,7 @@ public sealed class RecipeTests : IAsyncLifetime
             UniqueKey = key,
             States = [JobState.Blocked],
         };
-        JobInfo open = await Queue.Client.ListJobsAsync(filter).SingleAsync();
+        JobInfo open = await Queue.Client.Administration.ListJobsAsync(filter).SingleAsync();
         await Queue.Client.CompleteAsync(open.Id);
         await Queue.RunDueJobsAsync();
     }

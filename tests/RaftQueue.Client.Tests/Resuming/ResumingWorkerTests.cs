@@ -228,7 +228,7 @@ public sealed class ResumingWorkerTests : IDisposable
     public async Task AWaitMustFitIntoTheJobsDependencies(int existing, bool fits)
     {
         using RaftQueueClient client = _queue.Servers.Client();
-        JobInfo job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["q"])));
+        JobInfo job = Assert.Single(await client.Leases.LeaseAsync(new LeaseRequest(["q"])));
         var worker = new Worker(client, new WorkerOptions { Queues = ["q"], Concurrency = 1 }, async (run, _) =>
         {
             await run.WaitForJobsAsync("w", [1, 2]);

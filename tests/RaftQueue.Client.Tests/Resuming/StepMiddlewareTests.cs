@@ -43,7 +43,7 @@ public sealed class StepMiddlewareTests() : ResumingFixture(new ClassifyingMiddl
             await Wait("w");
             await Context.SleepAsync("s", TimeSpan.FromSeconds(2));
         });
-        JobLog? log = await Client.GetJobLogsAsync(Parent.Id);
+        JobLog? log = await Client.Administration.GetJobLogsAsync(Parent.Id);
         Assert.Collection(
             log!.Lines.Where(line => line.Level == "step").Select(line => line.Message),
             line => Assert.Matches("""^Step "a\\"" failed after \d+ ms: IOException: down$""", line),

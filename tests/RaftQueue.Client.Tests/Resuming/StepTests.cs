@@ -107,8 +107,8 @@ public sealed class StepTests : QueueFixture
     {
         Handle = async (_, context, _) => await context.StepAsync($"{await Run("handler", 1)}", () => Run("a", 1));
         await Client.EnqueueAsync("work", 1);
-        JobInfo leased = Assert.Single(await Client.LeaseAsync(new LeaseRequest(["work"])));
-        await Client.ReleaseAsync(new Release(leased.Lease!.Token!) { ResumeState = JsonText.Parse(state) });
+        JobInfo leased = Assert.Single(await Client.Leases.LeaseAsync(new LeaseRequest(["work"])));
+        await Client.Leases.ReleaseAsync(new Release(leased.Lease!.Token!) { ResumeState = JsonText.Parse(state) });
         await Queue.RunDueJobsAsync();
         JobInfo job = Queue.Jobs[0];
         Assert.Equal((JobState.Scheduled, 0, state), (job.State, job.Attempt, job.ResumeState?.Text));
@@ -122,8 +122,8 @@ public sealed class StepTests : QueueFixture
     {
         Handle = (_, context, _) => context.StepAsync("a", () => Run("a", 1));
         string id = (await Client.EnqueueAsync("work", 1)).Id;
-        JobInfo leased = Assert.Single(await Client.LeaseAsync(new LeaseRequest(["work"])));
-        await Client.ReleaseAsync(new Release(leased.Lease!.Token!) { ResumeState = JsonText.Parse(state) });
+        JobInfo leased = Assert.Single(await Client.Leases.LeaseAsync(new LeaseRequest(["work"])));
+        await Client.Leases.ReleaseAsync(new Release(leased.Lease!.Token!) { ResumeState = JsonText.Parse(state) });
         await Queue.RunDueJobsAsync();
         Assert.Equal((JobState.Dead, state), (Queue.Jobs[0].State, Queue.Jobs[0].ResumeState?.Text));
         Assert.Contains(error, Queue.Jobs[0].Error, StringComparison.Ordinal);

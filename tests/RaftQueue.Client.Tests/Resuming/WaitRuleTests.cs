@@ -133,8 +133,8 @@ public sealed class WaitRuleTests : ResumingFixture
     {
         Handle = (_, _, _) => Task.CompletedTask;
         await Client.EnqueueAsync("work", 0);
-        JobInfo leased = Assert.Single(await Client.LeaseAsync(new LeaseRequest(["work"])));
-        await Client.ReleaseAsync(new Release(leased.Lease!.Token!) { ResumeState = JsonText.Parse("""{"waits":7}""") });
+        JobInfo leased = Assert.Single(await Client.Leases.LeaseAsync(new LeaseRequest(["work"])));
+        await Client.Leases.ReleaseAsync(new Release(leased.Lease!.Token!) { ResumeState = JsonText.Parse("""{"waits":7}""") });
         await Queue.RunDueJobsAsync();
         Assert.Equal((JobState.Scheduled, """{"waits":7}"""), (Parent.State, Parent.ResumeState?.Text));
     }

@@ -79,7 +79,10 @@ public sealed class WaitTests : QueueFixture
     public async Task AnEventThatPrecedesTheWaitIsKept(string? error, JobState state, string? result)
     {
         JobDependency? outcome = null;
-        await Client.PutQueueAsync("events", new QueueSettings { Defaults = new JobDefaults { Keep = TimeSpan.FromHours(1) } });
+        await Client.Administration.PutQueueAsync(
+            "events",
+            new QueueSettings { Defaults = new JobDefaults { Keep = TimeSpan.FromHours(1) } }
+        );
         await RunParentAsync(new NewJob(), async context =>
         {
             string id = await context.CreateExternalAsync("event", TimeSpan.FromDays(1), new NewJob { Queue = "events" });
@@ -93,7 +96,7 @@ public sealed class WaitTests : QueueFixture
         });
         Assert.Equal((state, result), (outcome?.State, outcome?.Result?.Text));
         Assert.Equal((error is null ? null : "external", error), (outcome?.Reason, outcome?.Error));
-        JobInfo external = await Client.ListJobsAsync(new JobFilter { Queue = "events" }).SingleAsync();
+        JobInfo external = await Client.Administration.ListJobsAsync(new JobFilter { Queue = "events" }).SingleAsync();
         Assert.Equal((true, error), (external.External, external.Error));
     }
 
@@ -101,7 +104,7 @@ public sealed class WaitTests : QueueFixture
     public async Task EachExternalJobHasItsOwnKeyByDefault()
     {
         var ids = new List<string>();
-        await Client.PutQueueAsync("events", new QueueSettings { UniqueBy = ["/order"] });
+        await Client.Administration.PutQueueAsync("events", new QueueSettings { UniqueBy = ["/order"] });
         await RunParentAsync(new NewJob(), async context =>
         {
             foreach (string name in new[] { "event", new('é', 200), new('é', 201) })

@@ -52,7 +52,7 @@ public sealed class ClockTests : QueueFixture
     public async Task ALeaseExpiresAtTheExactMillisecond()
     {
         await Client.EnqueueAsync("work", 1, new NewJob { MaxAttempts = 1 });
-        Assert.Single(await Client.LeaseAsync(new LeaseRequest(["work"]) { Lease = TimeSpan.FromMinutes(1) }));
+        Assert.Single(await Client.Leases.LeaseAsync(new LeaseRequest(["work"]) { Lease = TimeSpan.FromMinutes(1) }));
         Clock.Advance(TimeSpan.FromMinutes(1) - Millisecond);
         Assert.Equal([JobState.Leased], States);
         Clock.Advance(Millisecond);
@@ -126,14 +126,14 @@ public sealed class ClockTests : QueueFixture
         for (int batch = 0; batch < 5; batch++)
             await Client.EnqueueBatchAsync("work", [.. Enumerable.Repeat(delayed, 1000)]);
         Clock.Advance(TimeSpan.FromDays(1));
-        Assert.Equal(5000, (await Client.GetQueueAsync("work"))!.Counts.Ready);
+        Assert.Equal(5000, (await Client.Administration.GetQueueAsync("work"))!.Counts.Ready);
     }
 
     [Fact]
     public async Task WaitsEndAlthoughTheClockNeverAdvances()
     {
         var wait = TimeSpan.FromMilliseconds(50);
-        Assert.Empty(await Client.LeaseAsync(new LeaseRequest(["work"]) { Wait = wait }));
+        Assert.Empty(await Client.Leases.LeaseAsync(new LeaseRequest(["work"]) { Wait = wait }));
         EnqueuedJob job = await Client.EnqueueAsync("work", 1);
         Assert.Equal(JobState.Ready, (await Client.GetJobAsync(job.Id, wait))!.State);
         await Task.WhenAll(Enumerable.Range(0, 200).Select(number => Client.EnqueueAsync("work", number)));
@@ -144,7 +144,9 @@ public sealed class ClockTests : QueueFixture
     public async Task AWaitingRequestSeesTheClockAdvance()
     {
         await Client.EnqueueAsync("work", 1, new NewJob { Delay = TimeSpan.FromDays(1) });
-        Task<IReadOnlyList<JobInfo>> waiting = Client.LeaseAsync(new LeaseRequest(["work"]) { Wait = TimeSpan.FromMinutes(1) });
+        Task<IReadOnlyList<JobInfo>> waiting = Client.Leases.LeaseAsync(
+            new LeaseRequest(["work"]) { Wait = TimeSpan.FromMinutes(1) }
+        );
         Assert.Equal([JobState.Scheduled], States);
         Clock.Advance(TimeSpan.FromDays(1));
         Assert.Equal(Start.AddDays(1), Assert.Single(await waiting).StartedAt);

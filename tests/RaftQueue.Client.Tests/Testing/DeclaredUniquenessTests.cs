@@ -23,12 +23,12 @@ public sealed class DeclaredUniquenessTests : QueueFixture
     [Fact]
     public async Task EveryPathCreatesTheJobThatALaterEnqueueFinds()
     {
-        await Client.PauseAsync("scans");
+        await Client.Administration.PauseQueueAsync("scans");
         await Client.EnqueueAsync(new Scan(1), new NewJob { MaxAttempts = 2 });
         await Client.EnqueueManyAsync([new Scan(2), new Scan(2)]);
         await Client.EnqueueAsync(NewJob.Of(new Scan(1)) with { Payload = JsonText.From(new Scan(3)) });
         await Client.PutScheduleAsync("daily", NewSchedule.Of(new Scan(4)) with { Cron = "@daily" });
-        await Client.RunScheduleAsync("daily");
+        await Client.Administration.RunScheduleAsync("daily");
         Handle = async (number, context, _) =>
         {
             if (number == 5)
@@ -48,7 +48,7 @@ public sealed class DeclaredUniquenessTests : QueueFixture
     [Fact]
     public async Task AChildThatDuplicatesAnUnrelatedJobFailsItsParentsAttempt()
     {
-        await Client.PauseAsync("scans");
+        await Client.Administration.PauseQueueAsync("scans");
         await Client.EnqueueAsync(new Scan(1));
         Handle = (_, context, _) => context.WaitForJobsAsync("scans", [new Scan(1)]);
         await Client.EnqueueAsync("work", 1);
@@ -61,8 +61,8 @@ public sealed class DeclaredUniquenessTests : QueueFixture
     public async Task AUniqueJobCanBeItsOwnFollowUp()
     {
         await Client.EnqueueAsync(new Scan(1));
-        JobInfo job = Assert.Single(await Client.LeaseAsync(new LeaseRequest(["scans"])));
-        await Client.AckAsync(new Ack(job.Lease!.Token!) { Then = [NewJob.Of(new Scan(1)) with { Queue = "scans" }] });
+        JobInfo job = Assert.Single(await Client.Leases.LeaseAsync(new LeaseRequest(["scans"])));
+        await Client.Leases.AckAsync(new Ack(job.Lease!.Token!) { Then = [NewJob.Of(new Scan(1)) with { Queue = "scans" }] });
         Assert.Equal([JobState.Succeeded, JobState.Ready], States);
     }
 

@@ -12,7 +12,10 @@ public sealed class FeatureTests : QueueFixture
     [InlineData(LimitScope.Cluster)]
     public async Task ARateLimitReleasesJobsAsTheClockAdvances(LimitScope scope)
     {
-        await Client.PutLimitAsync("bank", rate: new QueueRate(1, TimeSpan.FromMinutes(1)), scope: scope);
+        await Client.Administration.PutLimitAsync(
+            "bank",
+            new() { Rate = new QueueRate(1, TimeSpan.FromMinutes(1)), Scope = scope }
+        );
         await Client.EnqueueBatchAsync("work", [.. Enumerable.Repeat(NewJob.Of(1) with { Limits = ["bank"] }, 3)]);
         Assert.Equal(1, await Queue.RunDueJobsAsync());
         Clock.Advance(TimeSpan.FromMinutes(1));
@@ -24,7 +27,7 @@ public sealed class FeatureTests : QueueFixture
     [Fact]
     public async Task QueueSettingsApply()
     {
-        await Client.PutQueueAsync(
+        await Client.Administration.PutQueueAsync(
             "work",
             new QueueSettings
             {
@@ -89,19 +92,23 @@ public sealed class FeatureTests : QueueFixture
     {
         for (int batch = 0; batch < 5; batch++)
             await Client.EnqueueBatchAsync("work", [.. Enumerable.Repeat(NewJob.Of(1), 1000)]);
-        string operation = await Client.ChangeJobsAsync(new JobFilter { Queue = "work" }, BulkAction.Cancel);
-        Assert.Equal(5000, (await Client.GetOperationAsync(operation))!.Changed);
+        string operation = await Client.Administration.ChangeJobsAsync(new JobFilter { Queue = "work" }, BulkAction.Cancel);
+        Assert.Equal(5000, (await Client.Administration.GetOperationAsync(operation))!.Changed);
     }
 
     [Fact]
     public async Task ADeadLetterQueueKeepsItsJobsUntilTheyAreMovedBack()
     {
-        await Client.PutQueueAsync("work", new QueueSettings { DeadLetterQueue = "failed" });
+        await Client.Administration.PutQueueAsync("work", new QueueSettings { DeadLetterQueue = "failed" });
         await Client.EnqueueAsync("work", -1, new NewJob { MaxAttempts = 1 });
         Assert.Equal(1, await Queue.RunDueJobsAsync());
         Assert.Equal([-1], Queue.Payloads<int>("failed"));
         Handle = (_, _, _) => Task.CompletedTask;
-        await Client.ChangeJobsAsync(new JobFilter { Queue = "failed" }, BulkAction.Move, destination: "work");
+        await Client.Administration.ChangeJobsAsync(
+            new JobFilter { Queue = "failed" },
+            BulkAction.Move,
+            new() { Destination = "work" }
+        );
         Assert.Equal(1, await Queue.RunDueJobsAsync());
         Assert.Equal(("work", JobState.Succeeded), (Queue.Jobs[^1].Queue, Queue.Jobs[^1].State));
     }
@@ -118,11 +125,11 @@ public sealed class FeatureTests : QueueFixture
         for (int round = 0; round < 3; round++)
         {
             await Client.EnqueueAsync("large", payload);
-            await Client.CheckpointAsync();
+            await Client.Administration.CheckpointClusterAsync();
         }
 
         using var backup = new MemoryStream();
-        await Client.BackupAsync(backup);
+        await Client.Administration.BackupClusterAsync(backup);
         Assert.Equal([payload, payload, payload], Queue.Payloads<string>("large"));
         Assert.NotEqual(0, backup.Length);
     }

@@ -52,7 +52,7 @@ public sealed class IsolationTests
         RaftQueueClient client = services.GetRequiredService<RaftQueueClient>();
         EnqueuedJob job = await client.EnqueueAsync("work", 1);
         Task waiting = client.GetJobAsync(job.Id, TimeSpan.FromSeconds(60));
-        await client.GetQueuesAsync();
+        await client.Administration.GetQueuesAsync();
         await services.DisposeAsync();
         await Assert.ThrowsAsync<ObjectDisposedException>(() => waiting);
     }
@@ -67,7 +67,10 @@ public sealed class IsolationTests
             .BuildServiceProvider();
         RaftQueueClient client = services.GetRequiredService<RaftQueueClient>();
         await client.EnqueueAsync("work", number, new NewJob { Unique = new UniqueOptions("same") });
-        Assert.Equal(number, Assert.Single(await client.ListJobsAsync().ToListAsync()).Payload?.To<int>());
+        Assert.Equal(
+            number,
+            Assert.Single(await client.Administration.ListJobsAsync(new JobFilter()).ToListAsync()).Payload?.To<int>()
+        );
         return new WeakReference(clock);
     }
 

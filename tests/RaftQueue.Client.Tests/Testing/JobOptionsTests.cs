@@ -53,7 +53,7 @@ public sealed class JobOptionsTests : QueueFixture
         await Client.ContinueWithAsync(first, Ada);
         await Client.ContinueWithAsync(first, "mail", Ada);
         await Client.PutScheduleAsync("daily", NewSchedule.Of(Ada) with { Cron = "@daily" });
-        await Client.RunScheduleAsync("daily");
+        await Client.Administration.RunScheduleAsync("daily");
         Handle = (number, context, _) =>
         {
             context.Then(Ada);
@@ -62,7 +62,7 @@ public sealed class JobOptionsTests : QueueFixture
             return Task.CompletedTask;
         };
         await Client.EnqueueAsync("work", -1);
-        await Client.PauseAsync("mail");
+        await Client.Administration.PauseQueueAsync("mail");
         await Queue.RunDueJobsAsync();
 
         JobInfo[] mails = [.. Queue.Jobs.Where(job => job.Queue != "work")];
@@ -104,9 +104,9 @@ public sealed class JobOptionsTests : QueueFixture
         await Client.EnqueueAsync(new SlowDigest(), new NewJob { Priority = 1 });
         await Client.EnqueueAsync(new CappedDigest());
         List<int> halfHours = [];
-        foreach (JobInfo job in await Client.LeaseAsync(new LeaseRequest(["mail"]) { MaxJobs = 3 }))
+        foreach (JobInfo job in await Client.Leases.LeaseAsync(new LeaseRequest(["mail"]) { MaxJobs = 3 }))
         {
-            await Client.NackAsync(new Nack(job.Lease!.Token!, "failed"));
+            await Client.Leases.NackAsync(new Nack(job.Lease!.Token!, "failed"));
             halfHours.Add((int)((await Client.GetJobAsync(job.Id))!.RunAt!.Value - Start).TotalMinutes / 30);
         }
 
@@ -134,7 +134,7 @@ public sealed class JobOptionsTests : QueueFixture
             return Task.CompletedTask;
         };
         await Client.EnqueueAsync("work", 1);
-        await Client.PauseAsync("texts");
+        await Client.Administration.PauseQueueAsync("texts");
         await Queue.RunDueJobsAsync();
         Assert.Equal("abcdefg", string.Concat(Queue.Payloads<string>("texts")));
 

@@ -26,12 +26,12 @@ public sealed class ManyJobsTests : QueueFixture
     public async Task APartialFailureIsReportedAndCanBeResumed()
     {
         Mail[] mails = [new Mail(1), new UrgentMail(2)];
-        await Client.PutQueueAsync("urgent", new QueueSettings { MaxJobs = 1 });
+        await Client.Administration.PutQueueAsync("urgent", new QueueSettings { MaxJobs = 1 });
         await Client.EnqueueAsync(new UrgentMail(0));
         var error = await Assert.ThrowsAsync<RaftQueueException>(() => Client.EnqueueManyAsync(mails, idempotencyKey: "k"));
         Assert.True(error.IsOutcomeUnknown);
         Assert.Contains("Only 1 of 2 jobs", error.Message, StringComparison.Ordinal);
-        await Client.PutQueueAsync("urgent", new QueueSettings());
+        await Client.Administration.PutQueueAsync("urgent", new QueueSettings());
         await Client.EnqueueManyAsync(mails, idempotencyKey: "k");
         Assert.Equal(3, Queue.Jobs.Count);
     }

@@ -42,11 +42,15 @@ public sealed class PermanentFailureTests : QueueFixture
     [InlineData(false)]
     public async Task AMovedJobHasFailedOnlyIfItDied(bool dies)
     {
-        await Client.PutQueueAsync("work", new QueueSettings { DeadLetterQueue = "failed" });
+        await Client.Administration.PutQueueAsync("work", new QueueSettings { DeadLetterQueue = "failed" });
         EnqueuedJob enqueued = await Client.EnqueueAsync("work", -1, new NewJob { MaxAttempts = dies ? 1 : 2 });
         await Queue.RunDueJobsAsync();
         if (!dies)
-            await Client.ChangeJobsAsync(new JobFilter { Queue = "work" }, BulkAction.Move, destination: "failed");
+            await Client.Administration.ChangeJobsAsync(
+                new JobFilter { Queue = "work" },
+                BulkAction.Move,
+                new() { Destination = "failed" }
+            );
         JobInfo job = (await Client.GetJobAsync(enqueued.Id))!;
         Assert.Equal((JobState.Cancelled, "failed", dies), (job.State, job.MovedTo?.Queue, job.HasFailed));
         Assert.Contains("negative", job.Error, StringComparison.Ordinal);

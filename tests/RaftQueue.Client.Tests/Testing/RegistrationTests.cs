@@ -29,7 +29,7 @@ public sealed class RegistrationTests
 
         TestQueue billing = host.Services.GetRequiredKeyedService<TestQueue>("billing");
         await host.Services.GetRequiredKeyedService<RaftQueueClient>("billing").EnqueueAsync(new Report(1));
-        await billing.Client.RunScheduleAsync("daily");
+        await billing.Client.Administration.RunScheduleAsync("daily");
         Assert.Equal(2, await billing.RunDueJobsAsync());
         Assert.Equal([1, 2], billing.Payloads<Report>("reports").Select(report => report.PageCount));
         Assert.Equal(
@@ -39,7 +39,7 @@ public sealed class RegistrationTests
 
         TestQueue main = host.Services.GetRequiredService<TestQueue>();
         Assert.Empty(main.Jobs);
-        Assert.Empty(await main.Client.GetSchedulesAsync());
+        Assert.Empty(await main.Client.Administration.GetSchedulesAsync());
         HealthReport health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
         Assert.Equal((HealthStatus.Healthy, 2), (health.Status, health.Entries.Count));
         await host.StopAsync();
@@ -108,11 +108,11 @@ public sealed class RegistrationTests
         RaftQueueClient client = cluster.GetRequiredService<RaftQueueClient>();
         DateTimeOffset start = _clock.GetUtcNow();
         await RunApplicationAsync(new Report(1));
-        await client.PauseScheduleAsync("paused");
+        await client.Administration.PauseScheduleAsync("paused");
         _clock.Advance(TimeSpan.FromMinutes(40));
         await RunApplicationAsync(new Report(2));
 
-        IReadOnlyList<ScheduleInfo> schedules = await client.GetSchedulesAsync();
+        IReadOnlyList<ScheduleInfo> schedules = await client.Administration.GetSchedulesAsync();
         Assert.Equal([false, true], schedules.Select(schedule => schedule.Paused));
         Assert.Equal(start.AddHours(1), schedules[0].NextRuns[0]);
         Assert.All(schedules, schedule => Assert.Contains("\"pageCount\":2", schedule.Job?.Text, StringComparison.Ordinal));

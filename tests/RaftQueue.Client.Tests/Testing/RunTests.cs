@@ -45,7 +45,7 @@ public sealed class RunTests : QueueFixture
         };
         await Client.EnqueueAsync("work", 7);
         await Queue.RunDueJobsAsync();
-        JobLogLine line = Assert.Single((await Client.GetJobLogsAsync(Queue.Jobs[0].Id))!.Lines);
+        JobLogLine line = Assert.Single((await Client.Administration.GetJobLogsAsync(Queue.Jobs[0].Id))!.Lines);
         Assert.Equal(("warning", "Order 7 is late"), (line.Level, line.Message));
     }
 

@@ -92,12 +92,12 @@ public sealed class TestQueueTests
             "weekly",
             new NewSchedule("mail") { Cron = "0 8 * * 1", Job = NewJob.Of(new Welcome("Ada")) }
         );
-        Assert.Equal("0 8 * * 1", (await queue.Client.GetScheduleAsync("weekly"))!.Cron);
+        Assert.Equal("0 8 * * 1", (await queue.Client.Administration.GetScheduleAsync("weekly"))!.Cron);
         Assert.Empty(queue.Jobs);
-        await queue.Client.RunScheduleAsync("weekly");
+        await queue.Client.Administration.RunScheduleAsync("weekly");
         Assert.Equal(1, await queue.RunDueJobsAsync());
         Assert.Equal([new Reminder("Ada")], queue.Payloads<Reminder>("mail"));
-        Assert.Null(await queue.Client.RunScheduleAsync("unknown"));
+        Assert.Null(await queue.Client.Administration.RunScheduleAsync("unknown"));
     }
 
     [Fact]
@@ -156,7 +156,7 @@ public sealed class TestQueueTests
         await queue.Client.EnqueueAsync("unknown", new NewJob());
         await Assert.ThrowsAsync<InvalidOperationException>(() => queue.RunDueJobsAsync());
         Assert.Equal((JobState.Ready, 0), (queue.Jobs[0].State, queue.Jobs[0].Attempt));
-        await queue.Client.PauseAsync("unknown");
+        await queue.Client.Administration.PauseQueueAsync("unknown");
         Assert.Equal(0, await queue.RunDueJobsAsync());
     }
 

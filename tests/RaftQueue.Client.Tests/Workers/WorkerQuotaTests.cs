@@ -15,7 +15,7 @@ public sealed class WorkerQuotaTests
     public async Task APostponedAckDoesNotDelayTheOthersOfItsRequest()
     {
         using RaftQueueClient client = _queue.Servers.Client();
-        IReadOnlyList<LeaseResult> results = await client.AckAsync([
+        IReadOnlyList<LeaseResult> results = await client.Leases.AckAsync([
             new Ack("a") { Then = [new NewJob { Queue = "full" }] },
             new Ack("b"),
         ]);

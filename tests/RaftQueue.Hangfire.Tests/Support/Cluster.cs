@@ -36,7 +36,7 @@ public sealed class Cluster : IAsyncLifetime
     public async Task<RaftQueueClientOptions> WithTokenAsync(NewToken token) =>
         Options with
         {
-            Token = (await Admin.CreateTokenAsync(token)).Secret,
+            Token = (await Admin.Administration.CreateTokenAsync(token)).Secret,
         };
 
     public async Task<JobInfo> WaitForAsync(string id, Func<JobInfo, bool> condition)

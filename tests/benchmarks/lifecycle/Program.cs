@@ -13,7 +13,7 @@ if (args is not ([_, _, _] or [_, _, _, "leader" or "follower"]))
 }
 
 using var any = new RaftQueueClient([.. args[0].Split(',').Select(server => new Uri(server))]);
-ShardInfo shard = (await any.GetClusterAsync()).Shards[0];
+ShardInfo shard = (await any.Administration.GetClusterAsync()).Shards[0];
 bool toLeader = args[^1] != "follower";
 using var client = new RaftQueueClient(new Uri(shard.Members.First(member => (member.Id == shard.Leader) == toLeader).Http!));
 var lifecycle = new Lifecycle(client, "lifecycle-" + Guid.NewGuid().ToString("N")[..8]);

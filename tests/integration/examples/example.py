@@ -24,6 +24,8 @@ CSHARP_TYPE = re.compile(r"^(?:\[.*\]\s)*public (?:.*[;}](?: *//.*)?$|(?s:.*?)^}
 def csharp(code: str, directory: Path) -> list[str]:
     parts = [
         "using RaftQueue.Client;",
+        "using RaftQueue.Client.Administration;",
+        "using RaftQueue.Client.Models;",
         *CSHARP_USING.findall(code),
         "var builder = Host.CreateApplicationBuilder(args);",
         'builder.AddRaftQueueClient("queue");',

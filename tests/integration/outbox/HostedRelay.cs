@@ -154,7 +154,8 @@ internal sealed class HostedRelay(DbDataSource database, string connectionString
         return builder.Build();
     }
 
-    private async Task<bool> HasJobsAsync(string queue, int count) => (await client.GetQueueAsync(queue))?.EnqueuedTotal == count;
+    private async Task<bool> HasJobsAsync(string queue, int count) =>
+        (await client.Administration.GetQueueAsync(queue))?.EnqueuedTotal == count;
 
     private Task InsertAsync(string queue, string job) =>
         QueryAsync($"insert into raftqueue_outbox (queue, job) values ('{queue}', '{job}')");

@@ -16,7 +16,7 @@ internal sealed class OutboxChecker(DbDataSource database, RaftQueueClient clien
             if (queue.Key == Writer.InvalidQueue)
                 continue;
             List<long> jobs = await client
-                .ListJobsAsync(new JobFilter { Queue = queue.Key })
+                .Administration.ListJobsAsync(new JobFilter { Queue = queue.Key })
                 .Select(job => client.ReadPayload<Order>(job).Number)
                 .ToListAsync();
             long[] missing = [.. queue.Except(jobs)];

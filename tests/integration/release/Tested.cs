@@ -8,10 +8,10 @@ await using ServiceProvider services = new ServiceCollection()
     .AddTestQueue()
     .BuildServiceProvider();
 TestQueue queue = services.GetRequiredService<TestQueue>();
-await queue.Client.PutLimitAsync("smtp", concurrency: 1);
+await queue.Client.Administration.PutLimitAsync("smtp", new() { Concurrency = 1 });
 NewJob mail = NewJob.Of("ada@example.org") with { Limits = ["smtp"] };
 await queue.Client.PutScheduleAsync("yearly", new NewSchedule("mail") { Cron = "@yearly", Job = mail });
-await queue.Client.RunScheduleAsync("yearly");
+await queue.Client.Administration.RunScheduleAsync("yearly");
 await queue.RunDueJobsAsync();
 Console.WriteLine(queue.Jobs[0].State);
 

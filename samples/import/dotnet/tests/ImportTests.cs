@@ -41,7 +41,7 @@ public sealed class ImportTests : IDisposable
         await StartImportAsync();
         _clock.Advance(TimeSpan.FromDays(6));
         var filter = new JobFilter { Queue = "imports-approvals", UniqueKey = Import.Id };
-        JobInfo approval = await _queue.Client.ListJobsAsync(filter).SingleAsync();
+        JobInfo approval = await _queue.Client.Administration.ListJobsAsync(filter).SingleAsync();
         await _queue.Client.CompleteAsync(approval.Id, JsonText.From(new Approval("ada")));
 
         Assert.Equal(1, await _queue.RunDueJobsAsync());

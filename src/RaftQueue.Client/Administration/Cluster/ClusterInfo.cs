@@ -13,7 +13,7 @@ public sealed record ClusterInfo
 
     /// <summary>
     /// The version at which the node applies the log, or null while it has no state. See
-    /// <see cref="RaftQueueClient.UpgradeClusterAsync"/>.
+    /// <see cref="RaftQueueAdministrationClient.UpgradeClusterAsync"/>.
     /// </summary>
     public int? ClusterVersion { get; init; }
 

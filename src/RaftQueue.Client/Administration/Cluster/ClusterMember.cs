@@ -5,8 +5,10 @@ namespace RaftQueue.Client.Administration;
 /// <summary>A member of a shard, as seen by the responding node.</summary>
 public sealed record ClusterMember
 {
+    /// <summary>The node id.</summary>
     public int Id { get; init; }
 
+    /// <summary>The address that clients connect to.</summary>
     public string? Http { get; init; }
 
     /// <summary>The stored address at which the other nodes dial the member.</summary>
@@ -19,11 +21,14 @@ public sealed record ClusterMember
     /// <summary>The member's role: <c>voter</c> or <c>learner</c>.</summary>
     public string? Role { get; init; }
 
-    public long? MatchIndex { get; init; }
+    [JsonInclude]
+    internal long? MatchIndex { get; init; }
 
+    /// <summary>How far the member is behind the leader, or null if the responding node does not know.</summary>
     [JsonPropertyName("lagMs")]
     public TimeSpan? Lag { get; init; }
 
+    /// <summary>Whether the responding node can reach the member.</summary>
     public bool Reachable { get; init; }
 
     /// <summary>Why the member is unhealthy, such as <c>disk_stalled</c>, or null if it is healthy or not reachable.</summary>

@@ -1,7 +1,7 @@
 namespace RaftQueue.Client.Administration;
 
 /// <summary>The progress of a node that is fetching missing state or replacing corrupt pages from other nodes.</summary>
-public sealed record StateTransfer
+internal sealed record StateTransfer
 {
     /// <summary>
     /// The current phase: <c>verifying</c>, <c>resuming</c>, <c>comparing</c>, <c>fetching</c>, <c>waiting</c> or

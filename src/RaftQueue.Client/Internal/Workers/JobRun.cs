@@ -204,7 +204,7 @@ internal sealed partial class JobRun : IDisposable
         try
         {
             var extend = new Extend(RunningJob.Token, _duration, RunningJob.Progress) { Logs = RunningJob.Logs?.NextBatch() };
-            LeaseResult result = await _client.ExtendAsync(extend, timeout.Token).ConfigureAwait(false);
+            LeaseResult result = await _client.Leases.ExtendAsync(extend, timeout.Token).ConfigureAwait(false);
             ReportIfInvalid(result);
             if (result.Status == LeaseStatus.Ok)
                 RunningJob.Logs?.Confirm();

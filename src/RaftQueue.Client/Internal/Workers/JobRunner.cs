@@ -237,9 +237,9 @@ internal sealed partial class JobRunner(
     private Task<LeaseResult> SendAsync(object item, CancellationToken cancellationToken) =>
         item switch
         {
-            Ack ack => client.AckAsync(ack, cancellationToken),
-            Nack nack => client.NackAsync(nack, cancellationToken),
-            Release release => client.ReleaseAsync(release, cancellationToken),
-            _ => client.RescheduleAsync((Reschedule)item, cancellationToken),
+            Ack ack => client.Leases.AckAsync(ack, cancellationToken),
+            Nack nack => client.Leases.NackAsync(nack, cancellationToken),
+            Release release => client.Leases.ReleaseAsync(release, cancellationToken),
+            _ => client.Leases.RescheduleAsync((Reschedule)item, cancellationToken),
         };
 }

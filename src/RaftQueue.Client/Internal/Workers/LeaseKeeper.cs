@@ -73,7 +73,7 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
                 Extend[] extends = [.. due.Select(run => run.BeginExtension(round.Task))];
                 for (int start = 0, count; start < due.Length; start += count)
                 {
-                    count = client.Extensions.CountThatFit(extends.Skip(start));
+                    count = client.Leases.Extensions.CountThatFit(extends.Skip(start));
                     Send(due[start..(start + count)], extends[start..(start + count)]);
                 }
             }
@@ -118,7 +118,7 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
         try
         {
             IReadOnlyList<LeaseResult> results = BlockingCalls.Run(
-                timeout => client.Extensions.SendAsync(extends, canBeSplit: runs.Length > 1, timeout),
+                timeout => client.Leases.Extensions.SendAsync(extends, canBeSplit: runs.Length > 1, timeout),
                 CallTimeoutOf(runs)
             );
             _callTimeout.Record(TimeSpan.FromMilliseconds(Environment.TickCount64 - sentAt));

@@ -48,7 +48,7 @@ internal sealed partial class LeaseLoop(
             LeaseUntilStopped();
             if (
                 _unanswered is var (request, key)
-                && BlockingCalls.Run(() => client.ReleaseGrantedJobsAsync(request, key)) is { } failure
+                && BlockingCalls.Run(() => client.Leases.ReleaseGrantedJobsAsync(request, key)) is { } failure
             )
                 options.OnError?.Invoke(failure);
             runner.Failure?.Throw();
@@ -133,7 +133,7 @@ internal sealed partial class LeaseLoop(
         using var timeout = new ShutdownTimeout(ended);
         try
         {
-            IReadOnlyList<LeaseResult> results = BlockingCalls.Run(() => client.ReleaseAsync(releases, timeout.Token));
+            IReadOnlyList<LeaseResult> results = BlockingCalls.Run(() => client.Leases.ReleaseAsync(releases, timeout.Token));
             if (results.FirstOrDefault(result => result.Status is not (LeaseStatus.Ok or LeaseStatus.LeaseLost)) is { } failed)
                 OnNotReleased(failed.Code, failed.Detail ?? failed.Status.ToString());
         }
@@ -164,7 +164,7 @@ internal sealed partial class LeaseLoop(
         try
         {
             return options.Queues.Any(queue =>
-                BlockingCalls.Run(() => client.GetQueueAsync(QueuesConverter.NameOf(queue), ended))
+                BlockingCalls.Run(() => client.Administration.GetQueueAsync(QueuesConverter.NameOf(queue), ended))
                     is { Paused: false, Counts.Ready: > 0 }
             );
         }
@@ -192,7 +192,7 @@ internal sealed partial class LeaseLoop(
         int maxJobs = (int)Math.Min(Math.Min(step.FreeSlots, _remaining), MaxJobsPerRequest);
         int prefetch = Environment.TickCount64 < _prefetchFrom ? 0 : Math.Min(step.Prefetch, MaxJobsPerRequest - maxJobs);
         IEnumerable<object> items = step.Outcomes.Take(MaxJobsPerRequest).Select(outcome => outcome.Item);
-        items = items.Take(client.CountThatFit(items));
+        items = items.Take(client.Leases.CountThatFit(items));
         TimeSpan wait = step.Queues.Count < options.Queues.Count && _wait > MaxPartialWait ? MaxPartialWait : _wait;
         return new LeaseRequest(step.Queues)
         {
@@ -261,11 +261,11 @@ internal sealed partial class LeaseLoop(
     {
         var byToken = new Dictionary<string, LeaseResult>(outcomes.Count, StringComparer.Ordinal);
         bool isRepeat = _unanswered is not null;
-        string? key = _unanswered?.Key ?? client.NewLeaseKey(request);
+        string? key = _unanswered?.Key ?? client.Leases.NewLeaseKey(request);
         _unanswered = null;
         try
         {
-            LeaseReply reply = BlockingCalls.Run(() => client.FinishAndLeaseAsync(request, key, isRepeat, ended));
+            LeaseReply reply = BlockingCalls.Run(() => client.Leases.FinishAndLeaseAsync(request, key, isRepeat, ended));
             foreach (LeaseResult result in reply.Results ?? [])
             {
                 // An outcome without a result is reported separately, which shows whether it is the forbidden one.

@@ -79,7 +79,9 @@ internal static class BackupCommand
         {
             if (path == "-")
                 return await StreamedBackup.RunAsync(run);
-            (long bytes, DateTimeOffset taken) = await WriteFileAsync(path, stream => run.Client.BackupAsync(stream));
+            (long bytes, DateTimeOffset taken) = await WriteFileAsync(path, stream =>
+                run.Client.Administration.BackupClusterAsync(stream)
+            );
             Report(run, path, bytes, taken);
             return ExitCode.Success;
         }

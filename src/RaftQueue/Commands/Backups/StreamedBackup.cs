@@ -41,7 +41,7 @@ internal static class StreamedBackup
     {
         try
         {
-            await client.BackupAsync(writer.AsStream(), cancellationToken);
+            await client.Administration.BackupClusterAsync(writer.AsStream(), cancellationToken);
             await writer.CompleteAsync();
         }
         catch (Exception exception)

@@ -29,12 +29,12 @@ internal static class ClusterCommand
 
     private static async Task<int> ShowAsync(ClientCommand run)
     {
-        ClusterInfo seen = await run.Client.GetClusterAsync();
+        ClusterInfo seen = await run.Client.Administration.GetClusterAsync();
         IEnumerable<ClusterMember> leaders = seen
             .Shards.SelectMany(shard => shard.Members.Where(member => member.Id == shard.Leader && member.Id != seen.NodeId))
             .DistinctBy(leader => leader.Id);
         ClusterInfo?[] views = await Task.WhenAll(
-            leaders.Select(leader => run.QueryNodeAsync(leader.Http, node => node.GetClusterAsync()))
+            leaders.Select(leader => run.QueryNodeAsync(leader.Http, node => node.Administration.GetClusterAsync()))
         );
         Write(seen, [seen, .. views.OfType<ClusterInfo>()]);
         WriteWarnings(seen);

@@ -21,7 +21,10 @@ internal static class ClusterLeaderCommand
             {
                 int to = run.Parsed.GetValue(node);
                 int? one = run.Parsed.GetValue(shard);
-                await run.Client.TransferLeadershipAsync(to, one);
+                if (one is null)
+                    await run.Client.Administration.TransferLeadershipAsync(to);
+                else
+                    await run.Client.Administration.TransferLeadershipAsync(to, one.Value);
                 string what = one is null ? "" : $" shard {one}";
                 return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, _ =>
                     Console.Out.WriteLine($"node {to} leads{what}")

@@ -35,7 +35,7 @@ internal static class ClusterMembersCommand
                 string address = run.Parsed.GetValue(http)!;
                 if (!Uri.TryCreate(address, UriKind.Absolute, out Uri? httpAddress))
                     throw new UsageException($"--http is \"{address}\"; expected a URL such as http://node4:8080.");
-                await run.Client.AddMemberAsync(id, run.Parsed.GetValue(peer)!, httpAddress);
+                await run.Client.Administration.AddMemberAsync(id, run.Parsed.GetValue(peer)!, httpAddress);
                 await AwaitVoterAsync(run, id);
                 return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, _ =>
                     Console.Out.WriteLine($"node {id} is now a voting member")
@@ -50,7 +50,7 @@ internal static class ClusterMembersCommand
         return ClientCommand.Build("remove", "Remove a node from the cluster. Its process then exits.", [node], async run =>
         {
             int id = run.Parsed.GetValue(node);
-            if (!await run.Client.RemoveMemberAsync(id))
+            if (!await run.Client.Administration.RemoveMemberAsync(id))
                 return ExitCode.Fail($"there is no node {id} in the cluster.");
             // The status is read only on request, because the removed node may be the only one that this client knows.
             if (run.IsJson)
@@ -65,7 +65,7 @@ internal static class ClusterMembersCommand
         var progress = new ProgressLine(ProgressInterval);
         while (true)
         {
-            ClusterInfo cluster = await run.Client.GetClusterAsync();
+            ClusterInfo cluster = await run.Client.Administration.GetClusterAsync();
             ClusterMember?[] seen = [.. cluster.Shards.Select(shard => shard.Members.FirstOrDefault(member => member.Id == id))];
             if (Array.TrueForAll(seen, member => member?.Role == "voter"))
                 break;

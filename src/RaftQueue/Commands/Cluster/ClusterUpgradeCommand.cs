@@ -14,8 +14,8 @@ internal static class ClusterUpgradeCommand
             [],
             static async run =>
             {
-                int? before = (await run.Client.GetClusterAsync()).ClusterVersion;
-                int version = await run.Client.UpgradeClusterAsync();
+                int? before = (await run.Client.Administration.GetClusterAsync()).ClusterVersion;
+                int version = await run.Client.Administration.UpgradeClusterAsync();
                 if (run.IsJson)
                     JsonLine.Write(new JsonObject { ["clusterVersion"] = version });
                 else if (before == version)

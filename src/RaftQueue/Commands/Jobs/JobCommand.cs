@@ -46,7 +46,8 @@ internal static class JobCommand
             BuildChange(
                 "cancel",
                 "Cancel a job. A running job is asked to stop.",
-                static (run, id) => run.Parsed.GetValue(Force) ? run.Client.ForceCancelAsync(id) : run.Client.CancelAsync(id),
+                static (run, id) =>
+                    run.Parsed.GetValue(Force) ? run.Client.Administration.ForceCancelJobAsync(id) : run.Client.CancelAsync(id),
                 Force
             )
         );
@@ -139,7 +140,7 @@ internal static class JobCommand
         try
         {
             string query = wait > TimeSpan.Zero ? $"?waitMs={(long)wait.TotalMilliseconds}" : "";
-            using JsonDocument response = await run.Client.GetJsonAsync($"v1/jobs/{Uri.EscapeDataString(id)}{query}", wait);
+            using JsonDocument response = await run.Client.Api.GetJsonAsync($"v1/jobs/{Uri.EscapeDataString(id)}{query}", wait);
             run.Show(response, ClientJson.Default.JobInfo, Write);
             return wait > TimeSpan.Zero && response.Deserialize(ClientJson.Default.JobInfo) is { HasFailed: true } job
                 ? ExitCode.Fail($"job {id} has failed: {job.Error ?? job.Reason}")

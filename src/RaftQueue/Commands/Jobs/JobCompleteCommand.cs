@@ -88,7 +88,7 @@ internal static class JobCompleteCommand
             throw new UsageException("the queue and the unique key must not be empty.");
         var filter = new JobFilter { Queue = queue, UniqueKey = key };
         List<string> waiting = await client
-            .ListJobsAsync(filter with { States = [JobState.Blocked] })
+            .Administration.ListJobsAsync(filter with { States = [JobState.Blocked] })
             .Where(job => job.External)
             .Select(job => job.Id)
             .ToListAsync();
@@ -100,7 +100,9 @@ internal static class JobCompleteCommand
             return null;
         }
 
-        JobInfo? newest = await client.ListJobsAsync(filter, newestFirst: true).FirstOrDefaultAsync(job => job.External);
+        JobInfo? newest = await client
+            .Administration.ListJobsAsync(filter, new() { NewestFirst = true })
+            .FirstOrDefaultAsync(job => job.External);
         if (newest is null)
             Colored.WriteError($"queue {queue} has no external job with the unique key {key}.");
         else if (newest.IsFinished)

@@ -129,11 +129,10 @@ internal sealed class JobsCommand
                     "no jobs selected. Specify a QUEUE or a filter such as --state or --type, "
                         + "or use --all for the jobs of all queues."
                 );
-            string id = await run.Client.ChangeJobsAsync(
+            string id = await run.Client.Administration.ChangeJobsAsync(
                 filter,
                 action,
-                isAll,
-                action == BulkAction.Move ? run.Parsed.GetValue(to) : null
+                new ChangeJobsOptions { All = isAll, Destination = action == BulkAction.Move ? run.Parsed.GetValue(to) : null }
             );
             int code = await OperationCommand.FollowAsync(run, id);
             if (action == BulkAction.Cancel && code == ExitCode.Success)

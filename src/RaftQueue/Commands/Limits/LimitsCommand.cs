@@ -58,7 +58,7 @@ internal static class LimitsCommand
         );
         command.Add(
             ClientCommand.Build("delete", "Delete a limit, so that it no longer holds back any jobs.", [Name], static async run =>
-                await run.Client.DeleteLimitAsync(NameOf(run))
+                await run.Client.Administration.DeleteLimitAsync(NameOf(run))
                     ? ExitCode.Success
                     : ExitCode.Fail($"there is no limit {NameOf(run)}.")
             )
@@ -85,7 +85,9 @@ internal static class LimitsCommand
         var filter = new JobFilter { HoldsLimit = name };
         if (run.Parsed.GetValue(Queue) is { } queue)
             filter = queue.Length > 0 ? filter with { Queue = queue } : throw new UsageException("the queue must not be empty.");
-        List<JobInfo> holders = await run.Client.ListJobsAsync(filter, includeContent: false).ToListAsync();
+        List<JobInfo> holders = await run
+            .Client.Administration.ListJobsAsync(filter, new() { IncludeContent = false })
+            .ToListAsync();
         if (holders.Count == 0)
             Console.Error.WriteLine($"raftqueue: no running job holds a permit of {name}.");
         foreach (JobInfo holder in holders)
@@ -106,7 +108,7 @@ internal static class LimitsCommand
     {
         try
         {
-            return await run.Client.ForceCancelAsync(id);
+            return await run.Client.Administration.ForceCancelJobAsync(id);
         }
         catch (RaftQueueException exception) when (exception.Code == "wrong_state")
         {
@@ -133,18 +135,21 @@ internal static class LimitsCommand
             throw new UsageException("nothing to set; pass an option such as --concurrency 5 or --rate 10/s.");
         long? newConcurrency = concurrency is null ? null : Read(concurrency);
         QueueRate? newRate = rate is null ? null : Rates.Read(rate);
-        LimitInfo? now = await run.Client.GetLimitAsync(NameOf(run));
+        LimitInfo? now = await run.Client.Administration.GetLimitAsync(NameOf(run));
         if (concurrency is null)
             newConcurrency = now?.Concurrency;
         if (rate is null)
             newRate = now?.Rate;
         if (burst is not null)
             newRate = (newRate ?? throw new UsageException("--burst requires a rate.")) with { Burst = burst };
-        LimitInfo limit = await run.Client.PutLimitAsync(
+        LimitInfo limit = await run.Client.Administration.PutLimitAsync(
             NameOf(run),
-            newConcurrency,
-            newRate,
-            scope ?? now?.Scope ?? LimitScope.Cluster
+            new LimitSettings
+            {
+                Concurrency = newConcurrency,
+                Rate = newRate,
+                Scope = scope ?? now?.Scope ?? LimitScope.Cluster,
+            }
         );
         return await run.ShowAsync(PathOf(limit.Name), ClientJson.Default.LimitInfo, static limit =>
             Console.Out.WriteLine($"{limit.Name}: {Text(limit)}")

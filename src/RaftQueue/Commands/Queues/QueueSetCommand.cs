@@ -75,7 +75,10 @@ internal static class QueueSetCommand
         JsonObject change = Change(run.Parsed);
         if (change.Count == 0)
             throw new UsageException("nothing to set; pass an option such as --concurrency 5, --rate 10/s or --max-jobs 1000.");
-        QueueInfo queue = await run.Client.ChangeQueueAsync(run.Parsed.GetValue(Queue)!, JsonText.Parse(change.ToJsonString()));
+        QueueInfo queue = await run.Client.Administration.PatchQueueAsync(
+            run.Parsed.GetValue(Queue)!,
+            JsonText.Parse(change.ToJsonString())
+        );
         return await run.ConfirmAsync(
             $"v1/queues/{Uri.EscapeDataString(queue.Name)}",
             queue,

@@ -51,7 +51,7 @@ internal static class QueueStatsCommand
                     $"v1/stats?sort={Orders[run.Parsed.GetValue(sort)!]}&limit={run.Parsed.GetValue(limit)}"
                     + (run.Parsed.GetValue(period) is { } chosen ? $"&period={chosen}" : "")
                     + (run.Parsed.GetValue(queue) is { } name ? $"&queue={Uri.EscapeDataString(name)}" : "");
-                using JsonDocument response = await run.Client.GetJsonAsync(path);
+                using JsonDocument response = await run.Client.Api.GetJsonAsync(path);
                 if (run.IsJson)
                     JsonLine.Write(response.RootElement);
                 else

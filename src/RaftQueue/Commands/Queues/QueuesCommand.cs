@@ -18,30 +18,40 @@ internal static class QueuesCommand
         var force = new Option<bool>("--force") { Description = "Delete the queue even if it has unfinished jobs." };
         command.Add(
             BuildChange("purge", "Delete all jobs in a queue that are not leased.", static async (run, queue) =>
-                await run.Client.PurgeAsync(queue) is { } id ? await OperationCommand.FollowAsync(run, id) : null
+                await run.Client.Administration.PurgeQueueAsync(queue) is { } id
+                    ? await OperationCommand.FollowAsync(run, id)
+                    : null
             )
         );
         command.Add(
             BuildChange("redrive", "Make the dead jobs in a queue ready again.", static async (run, queue) =>
-                await run.Client.RedriveAsync(queue) is { } id ? await OperationCommand.FollowAsync(run, id) : null
+                await run.Client.Administration.RedriveQueueAsync(queue) is { } id
+                    ? await OperationCommand.FollowAsync(run, id)
+                    : null
             )
         );
         command.Add(
             BuildChange(
                 "pause",
                 "Stop leasing a queue's jobs until it is resumed. Everything else, including enqueuing, still works.",
-                static async (run, queue) => await ConfirmAsync(run, await run.Client.PauseAsync(queue))
+                static async (run, queue) => await ConfirmAsync(run, await run.Client.Administration.PauseQueueAsync(queue))
             )
         );
         command.Add(
             BuildChange("resume", "Resume leasing the jobs of a paused queue.", static async (run, queue) =>
-                await run.Client.ResumeAsync(queue) is { } resumed ? await ConfirmAsync(run, resumed) : null
+                await run.Client.Administration.ResumeQueueAsync(queue) is { } resumed ? await ConfirmAsync(run, resumed) : null
             )
         );
         command.Add(QueueSetCommand.Build());
         command.Add(QueueStatsCommand.Build());
         Command delete = BuildChange("delete", "Delete a queue with its settings and all its jobs.", async (run, queue) =>
-            await run.Client.DeleteQueueAsync(queue, run.Parsed.GetValue(force)) ? ExitCode.Success : null
+            await (
+                run.Parsed.GetValue(force)
+                    ? run.Client.Administration.ForceDeleteQueueAsync(queue)
+                    : run.Client.Administration.DeleteQueueAsync(queue)
+            )
+                ? ExitCode.Success
+                : null
         );
         delete.Add(force);
         command.Add(delete);

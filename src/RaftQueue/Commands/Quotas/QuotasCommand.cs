@@ -42,7 +42,7 @@ internal static class QuotasCommand
         );
         command.Add(
             ClientCommand.Build("delete", "Delete a quota. Its queues and their jobs remain.", [Pattern], static async run =>
-                await run.Client.DeleteQuotaAsync(PatternOf(run))
+                await run.Client.Administration.DeleteQuotaAsync(PatternOf(run))
                     ? ExitCode.Success
                     : ExitCode.Fail($"there is no quota {PatternOf(run)}.")
             )
@@ -67,13 +67,16 @@ internal static class QuotasCommand
             throw new UsageException("nothing to set; pass an option such as --max-queues 100 or --max-bytes 10GiB.");
         long? maxQueues = queues is null or None ? null : ReadQueues(queues);
         long? maxBytes = bytes is null or None ? null : ReadBytes(bytes);
-        if ((queues is null || bytes is null) && await run.Client.GetQuotaAsync(PatternOf(run)) is { } current)
+        if ((queues is null || bytes is null) && await run.Client.Administration.GetQuotaAsync(PatternOf(run)) is { } current)
             (maxQueues, maxBytes) = queues is null ? (current.MaxQueues, maxBytes) : (maxQueues, current.MaxBytes);
         if (maxQueues is null && maxBytes is null)
             throw new UsageException("a quota needs at least one maximum; to remove it, use 'raftqueue quotas delete'.");
-        QuotaInfo changed = await run.Client.PutQuotaAsync(PatternOf(run), maxQueues, maxBytes);
+        QuotaInfo changed = await run.Client.Administration.PutQuotaAsync(
+            PatternOf(run),
+            new QuotaSettings { MaxQueues = maxQueues, MaxBytes = maxBytes }
+        );
         return await run.ConfirmAsync(
-            RaftQueueClient.QuotaPath(changed.Pattern),
+            ApiRequest.QuotaPath(changed.Pattern),
             changed,
             ClientJson.Default.QuotaInfo,
             static quota => Console.Out.WriteLine($"{quota.Pattern}: queues {QueuesOf(quota).Text}, size {SizeOf(quota).Text}")

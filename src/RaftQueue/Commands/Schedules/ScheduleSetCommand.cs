@@ -84,7 +84,7 @@ internal static class ScheduleSetCommand
     private static async Task<int> RunAsync(ClientCommand run)
     {
         string name = run.Parsed.GetValue(Name)!;
-        ScheduleInfo? current = await run.Client.GetScheduleAsync(name);
+        ScheduleInfo? current = await run.Client.Administration.GetScheduleAsync(name);
         if (current is { PayloadHidden: true })
             return ExitCode.Fail(
                 $"the token may not see the payload and headers of schedule {name}, so an update would erase them. "

@@ -36,18 +36,20 @@ internal static class SchedulesCommand
             }));
         command.Add(ClientCommand.Build("run", "Enqueue the schedule's job now.", [Name], static async run =>
             {
-                if (await run.Client.RunScheduleAsync(NameOf(run)) is not { } job)
+                if (await run.Client.Administration.RunScheduleAsync(NameOf(run)) is not { } job)
                     return NotFound(run);
                 EnqueueCommand.Write(job, run.IsJson);
                 return ExitCode.Success;
             }));
         command.Add(
             BuildChange("pause", "Pause a schedule, so that it creates no jobs until it is resumed.", static (client, name) =>
-                client.PauseScheduleAsync(name)
+                client.Administration.PauseScheduleAsync(name)
             )
         );
         command.Add(
-            BuildChange("resume", "Resume a paused schedule.", static (client, name) => client.ResumeScheduleAsync(name))
+            BuildChange("resume", "Resume a paused schedule.", static (client, name) =>
+                client.Administration.ResumeScheduleAsync(name)
+            )
         );
         command.Add(
             ClientCommand.Build("delete", "Delete a schedule. The jobs that it has created are kept.", [Name], static async run =>

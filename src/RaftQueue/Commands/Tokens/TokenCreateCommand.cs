@@ -104,7 +104,7 @@ internal static class TokenCreateCommand
     }
 
     private static async Task<TokenInfo?> FindAsync(ClientCommand run, string name) =>
-        (await run.Client.GetTokensAsync()).FirstOrDefault(token => token.Name == name);
+        (await run.Client.Administration.GetTokensAsync()).FirstOrDefault(token => token.Name == name);
 
     /// <param name="current">The token that already has this name, or null if there is none.</param>
     private static async Task<int> SendAsync(ClientCommand run, NewToken token, TokenInfo? current)
@@ -113,7 +113,7 @@ internal static class TokenCreateCommand
         string revoke = $"raftqueue tokens revoke {token.Name}";
         try
         {
-            Write(await run.Client.CreateTokenAsync(token), run.IsJson);
+            Write(await run.Client.Administration.CreateTokenAsync(token), run.IsJson);
         }
         catch (RaftQueueException exception) when (exception.IsOutcomeUnknown)
         {

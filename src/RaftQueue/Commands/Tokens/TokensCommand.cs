@@ -41,9 +41,9 @@ internal static class TokensCommand
     {
         Func<string, CancellationToken, Task<bool>> revoke = (run.Parsed.GetValue(Older), run.Parsed.GetValue(Newer)) switch
         {
-            (false, false) => run.Client.DeleteTokenAsync,
-            (true, false) => run.Client.DeleteOlderSecretAsync,
-            (false, true) => run.Client.DeleteNewerSecretAsync,
+            (false, false) => run.Client.Administration.DeleteTokenAsync,
+            (true, false) => run.Client.Administration.DeleteOlderSecretAsync,
+            (false, true) => run.Client.Administration.DeleteNewerSecretAsync,
             _ => throw new UsageException("--older and --newer cannot be used together; omit both to revoke the whole token."),
         };
         string name = run.Parsed.GetValue(Name)!;

@@ -21,7 +21,7 @@ internal sealed class RaftQueuePeer(RaftQueueClient client, HttpClient http, str
     public static async Task<IPeer> OpenAsync(string servers, string queue)
     {
         using var any = new RaftQueueClient([.. servers.Split(',').Select(server => new Uri(server))]);
-        ShardInfo shard = (await any.GetClusterAsync()).Shards[0];
+        ShardInfo shard = (await any.Administration.GetClusterAsync()).Shards[0];
         string leader = shard.Members.Single(member => member.Id == shard.Leader).Http!;
         return new RaftQueuePeer(new RaftQueueClient(new Uri(leader)), new HttpClient { BaseAddress = new Uri(leader) }, queue);
     }
@@ -39,9 +39,9 @@ internal sealed class RaftQueuePeer(RaftQueueClient client, HttpClient http, str
 
     public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs)
     {
-        IReadOnlyList<JobInfo> jobs = await client.LeaseAsync(new LeaseRequest([queue]) { MaxJobs = maxJobs });
+        IReadOnlyList<JobInfo> jobs = await client.Leases.LeaseAsync(new LeaseRequest([queue]) { MaxJobs = maxJobs });
         if (jobs.Count > 0)
-            await client.AckAsync([.. jobs.Select(job => new Ack(job.Lease!.Token!))]);
+            await client.Leases.AckAsync([.. jobs.Select(job => new Ack(job.Lease!.Token!))]);
         return [.. jobs.Select(job => job.Id)];
     }
 

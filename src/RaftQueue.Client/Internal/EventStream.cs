@@ -3,7 +3,8 @@ using System.Text.Json;
 
 namespace RaftQueue.Client;
 
-public sealed partial class RaftQueueClient
+/// <summary>Reads server-sent events, and reconnects after the last event received.</summary>
+internal sealed class EventStream(ApiClient api)
 {
     /// <summary>
     /// The server writes to an idle stream every 15 seconds, so a longer silence means that the connection is dead.
@@ -12,24 +13,16 @@ public sealed partial class RaftQueueClient
 
     private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>
-    /// Streams job state changes from now until the call is cancelled. If a server becomes unavailable, the stream resumes on the
-    /// next server after the last event received.
-    /// </summary>
-    /// <param name="queue">The queue to watch, or null for all queues.</param>
-    /// <param name="after">If set, the stream starts after the event with this <see cref="JobEvent.Id"/>.</param>
-    /// <param name="cancellationToken">Ends the stream.</param>
-    /// <exception cref="RaftQueueException">No server responded within <see cref="RaftQueueClientOptions.RetryFor"/>.</exception>
     public async IAsyncEnumerable<JobEvent> WatchAsync(
-        string? queue = null,
-        string? after = null,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default
+        string? queue,
+        string? after,
+        [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
         string path = "v1/events" + (queue is null ? "" : "?queue=" + Uri.EscapeDataString(queue));
         while (true)
         {
-            ApiResponse response = await _api.SendAsync(
+            ApiResponse response = await api.SendAsync(
                     new ApiRequest(HttpMethod.Get, path) { IsStream = true, LastEventId = after },
                     cancellationToken
                 )
@@ -75,7 +68,7 @@ public sealed partial class RaftQueueClient
         try
         {
             Task<string?> read = reader.ReadLineAsync(timeout.Token).AsTask();
-            return await _api.WatchReadAsync(response, read, timeout).ConfigureAwait(false);
+            return await api.WatchReadAsync(response, read, timeout).ConfigureAwait(false);
         }
         catch (Exception exception)
             when (exception is IOException or OperationCanceledException && !cancellationToken.IsCancellationRequested)

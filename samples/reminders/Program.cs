@@ -13,7 +13,7 @@ using var queue = new RaftQueueClient([.. servers.Split(',').Select(server => ne
 
 // The unique key makes it safe to run this again, because a user who has a reminder does not get a second one.
 await Parallel.ForEachAsync(Enumerable.Range(1, users).Chunk(1000), async (chunk, cancellationToken) =>
-    await queue.EnqueueBatchAsync(
+    await queue.EnqueueManyAsync(
         "reminders",
         [
             .. chunk.Select(user => new NewJob
@@ -23,7 +23,7 @@ await Parallel.ForEachAsync(Enumerable.Range(1, users).Chunk(1000), async (chunk
                 Unique = new UniqueOptions($"user-{user}"),
             }),
         ],
-        cancellationToken: cancellationToken
+        cancellationToken
     )
 );
 Console.WriteLine($"{users} users have a reminder.");

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 using static RaftQueue.Client.ApiRequest;
 
@@ -15,44 +14,17 @@ public sealed partial class RaftQueueClient
     private static readonly TimeSpan DefaultEnqueueWait = TimeSpan.FromSeconds(10);
     private readonly ConcurrentDictionary<string, RequestBatcher<NewJob, EnqueuedJob>> _enqueues = new(StringComparer.Ordinal);
 
-    /// <summary>Enqueues a job. When the call completes, a majority of the nodes have written the job to disk.</summary>
-    /// <remarks>
-    /// Concurrent calls for the same queue are batched into shared requests, which is much faster than sending them one by one. A
-    /// call is never delayed to fill a batch.
-    /// </remarks>
-    /// <param name="queue">The queue name. The queue is created if it does not exist.</param>
-    /// <param name="job">The job to enqueue.</param>
-    /// <param name="idempotencyKey">
-    /// A key that makes it safe to repeat the call, even from another process. A call with a key is not batched. If null, a key
-    /// is generated.
-    /// </param>
-    /// <param name="wait">
-    /// How long to wait for capacity if the queue is full and has <c>onFull: wait</c>. The default is 10 seconds, and the maximum
-    /// is one minute.
-    /// </param>
-    /// <param name="cancellationToken">Cancels the wait. The job may still be enqueued.</param>
-    /// <exception cref="RaftQueueException">
-    /// The server rejected the job, or could not be reached within <see cref="RaftQueueClientOptions.RetryFor"/>. The job was not
-    /// enqueued unless <see cref="RaftQueueException.IsOutcomeUnknown"/> is true.
-    /// </exception>
-    // Prefers this overload to the generic one, so that a NewJob is never serialized as a payload.
-    [OverloadResolutionPriority(1)]
-    public Task<EnqueuedJob> EnqueueAsync(
+    /// <summary>Enqueues a job. Concurrent calls without a key or a wait share requests, but never wait to fill one.</summary>
+    internal Task<EnqueuedJob> EnqueueJobAsync(
         string queue,
         NewJob job,
-        string? idempotencyKey = null,
-        TimeSpan? wait = null,
-        CancellationToken cancellationToken = default
+        string? idempotencyKey,
+        TimeSpan? wait,
+        CancellationToken cancellationToken
     ) =>
         _options.EnqueueMiddleware is null
             ? SendAsync(queue, job, idempotencyKey, wait, cancellationToken)
             : SendThroughMiddlewareAsync(queue, job, idempotencyKey, wait, cancellationToken);
-
-    /// <inheritdoc cref="EnqueueAsync(string, NewJob, string?, TimeSpan?, CancellationToken)"/>
-    // Without this overload, the call would compile with the queue's name as the payload and the job as its options.
-    [OverloadResolutionPriority(1)]
-    public Task<EnqueuedJob> EnqueueAsync(string queue, NewJob job, CancellationToken cancellationToken) =>
-        EnqueueAsync(queue, job, idempotencyKey: null, wait: null, cancellationToken);
 
     private async Task<EnqueuedJob> SendThroughMiddlewareAsync(
         string queue,
@@ -259,8 +231,7 @@ public sealed partial class RaftQueueClient
     }
 
     /// <summary>Enqueues jobs atomically and in order. A batch can contain at most 1,000 jobs and 8 MiB.</summary>
-    /// <inheritdoc cref="EnqueueAsync(string, NewJob, string?, TimeSpan?, CancellationToken)"/>
-    public Task<IReadOnlyList<EnqueuedJob>> EnqueueBatchAsync(
+    internal Task<IReadOnlyList<EnqueuedJob>> EnqueueBatchAsync(
         string queue,
         IReadOnlyList<NewJob> jobs,
         string? idempotencyKey = null,

@@ -5,9 +5,19 @@ namespace RaftQueue.Client;
 
 public sealed partial class RaftQueueClient
 {
-    /// <summary>
-    /// Creates or replaces a recurring schedule. If its timing is unchanged, the upcoming run times are preserved.
-    /// </summary>
+    /// <inheritdoc/>
+    public Task<ScheduleInfo> PutScheduleAsync<T>(
+        string name,
+        T payload,
+        string cron,
+        CancellationToken cancellationToken = default
+    )
+    {
+        (string queue, NewJob job) = Route(payload, options: null);
+        return PutScheduleAsync(name, new NewSchedule(queue) { Job = job, Cron = cron }, cancellationToken);
+    }
+
+    /// <inheritdoc/>
     public Task<ScheduleInfo> PutScheduleAsync(string name, NewSchedule schedule, CancellationToken cancellationToken = default)
     {
         schedule = schedule with { Job = schedule.Job?.For(_options.Json) };
@@ -19,7 +29,7 @@ public sealed partial class RaftQueueClient
         );
     }
 
-    /// <summary>Deletes a schedule, but not the jobs that it created. Returns false if the schedule does not exist.</summary>
+    /// <inheritdoc/>
     public Task<bool> DeleteScheduleAsync(string name, CancellationToken cancellationToken = default) =>
         _api.DeleteAsync(SchedulePath(name), "schedule_not_found", cancellationToken);
 }

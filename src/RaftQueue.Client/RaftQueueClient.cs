@@ -7,7 +7,7 @@ namespace RaftQueue.Client;
 /// The client fails over to the next server if one is unavailable or has no leader, and retries requests that are safe to repeat.
 /// Enqueues carry an <c>Idempotency-Key</c>, so retrying one with an unknown outcome does not create a duplicate job.
 /// </remarks>
-public sealed partial class RaftQueueClient : IDisposable
+public sealed partial class RaftQueueClient : IRaftQueueClient, IDisposable
 {
     private readonly RaftQueueClientOptions _options;
     private readonly ApiClient _api;
@@ -39,21 +39,6 @@ public sealed partial class RaftQueueClient : IDisposable
     internal bool HasSameServers(RaftQueueClient other) =>
         _options.Handler == other._options.Handler && _options.Servers.ToHashSet().SetEquals(other._options.Servers);
 
-    /// <summary>Returns a job, or null if it does not exist. To detect a failure, use <see cref="JobInfo.HasFailed"/>.</summary>
-    /// <param name="id">The job id.</param>
-    /// <param name="wait">How long the server waits for the job to finish before it responds.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
-    public Task<JobInfo?> GetJobAsync(string id, TimeSpan wait = default, CancellationToken cancellationToken = default)
-    {
-        string path = JobPath(id) + (wait > TimeSpan.Zero ? $"?waitMs={MillisecondsConverter.ToMilliseconds(wait)}" : "");
-        return _api.FindAsync(
-            new ApiRequest(HttpMethod.Get, path) { Wait = wait },
-            "job_not_found",
-            ClientJson.Default.JobInfo,
-            cancellationToken
-        );
-    }
-
     /// <summary>
     /// Lists a job's dependencies in the order of <see cref="NewJob.DependsOn"/>, including all results regardless of their size.
     /// </summary>
@@ -61,11 +46,7 @@ public sealed partial class RaftQueueClient : IDisposable
     public IAsyncEnumerable<JobDependency> ListDependenciesAsync(string id, CancellationToken cancellationToken = default) =>
         _api.PagesAsync(JobPath(id) + "/dependencies?limit=1000", cancellationToken).SelectMany(page => page.Dependencies!);
 
-    /// <summary>
-    /// Cancels a job and returns it, or returns null if it does not exist. The job becomes <see cref="JobState.Cancelled"/>
-    /// immediately, unless it is running: then it stays <see cref="JobState.Leased"/> with <see cref="JobInfo.CancelRequested"/> set.
-    /// </summary>
-    /// <exception cref="RaftQueueException">The job has already succeeded or is dead (<c>wrong_state</c>).</exception>
+    /// <inheritdoc/>
     public Task<JobInfo?> CancelAsync(string id, CancellationToken cancellationToken = default) =>
         _api.FindAsync(
             new ApiRequest(HttpMethod.Delete, JobPath(id)),
@@ -74,36 +55,18 @@ public sealed partial class RaftQueueClient : IDisposable
             cancellationToken
         );
 
-    /// <summary>Updates a job. Returns the updated job, or null if it does not exist.</summary>
-    /// <param name="id">The job id.</param>
-    /// <param name="change">The values to change.</param>
-    /// <param name="ifVersion">If set, the job is only updated if its <see cref="JobInfo.Version"/> has this value.</param>
-    /// <param name="cancellationToken">Cancels the wait. The request may still complete.</param>
-    /// <exception cref="RaftQueueException">
-    /// The job is leased, or a due time was given for a finished job (<c>wrong_state</c>); or the job has a different version
-    /// (<c>version_mismatch</c>).
-    /// </exception>
-    public Task<JobInfo?> ChangeAsync(
-        string id,
-        JobChange change,
-        long? ifVersion = null,
-        CancellationToken cancellationToken = default
-    )
+    /// <inheritdoc/>
+    public Task<JobInfo?> ChangeAsync(string id, JobChange change, CancellationToken cancellationToken = default)
     {
         ApiRequest request = Post(JobPath(id), change, ClientJson.Relaxed.JobChange, NewKey()) with
         {
             Method = HttpMethod.Patch,
-            IfVersion = ifVersion,
+            IfVersion = change.IfVersion,
         };
         return _api.FindAsync(request, "job_not_found", ClientJson.Default.JobInfo, cancellationToken);
     }
 
-    /// <summary>
-    /// Makes a dead, cancelled or succeeded job ready again and resets its attempt count. Returns null if the job does not exist.
-    /// </summary>
-    /// <exception cref="RaftQueueException">
-    /// The job is not finished (<c>wrong_state</c>), or another job now holds its unique key (<c>unique_conflict</c>).
-    /// </exception>
+    /// <inheritdoc/>
     public Task<JobInfo?> RetryAsync(string id, CancellationToken cancellationToken = default) =>
         _api.FindAsync(
             new ApiRequest(HttpMethod.Post, JobPath(id) + "/retry") { IdempotencyKey = NewKey() },

@@ -68,9 +68,23 @@ public sealed partial class JobContext
         DependencyFailureBehavior onFailure = DependencyFailureBehavior.Die
     ) => _run.WaitForJobsAsync(name, listJobs, onFailure);
 
-    /// <inheritdoc cref="RunningJob.CreateExternalAsync"/>
-    public Task<string> CreateExternalAsync(string name, TimeSpan? timeout, NewJob? options = null, bool shared = false) =>
-        _run.CreateExternalAsync(name, timeout, options, shared);
+    /// <inheritdoc cref="RunningJob.CreateExternalAsync(string, TimeSpan?, EnqueueOptions?, bool)"/>
+    public Task<string> CreateExternalAsync(
+        string name,
+        TimeSpan? timeout,
+        EnqueueOptions? options = null,
+        bool shared = false
+    ) => _run.CreateExternalAsync(name, timeout, options, shared);
+
+    /// <summary>Runs a step that enqueues an external job with a payload, such as what to approve, and returns its id.</summary>
+    /// <inheritdoc cref="CreateExternalAsync(string, TimeSpan?, EnqueueOptions?, bool)"/>
+    public Task<string> CreateExternalAsync<T>(
+        string name,
+        TimeSpan? timeout,
+        T payload,
+        EnqueueOptions? options,
+        bool shared = false
+    ) => _run.CreateExternalAsync(name, timeout, payload, options, shared);
 
     /// <inheritdoc cref="RunningJob.WaitForEventAsync"/>
     public Task<JobDependency> WaitForEventAsync(string name, string id) => _run.WaitForEventAsync(name, id);

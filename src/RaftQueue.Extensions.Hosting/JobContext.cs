@@ -90,16 +90,17 @@ public sealed partial class JobContext
 
     /// <summary>
     /// Enqueues a follow-up job if this run succeeds. The payload is serialized as in
-    /// <see cref="RaftQueueClient.EnqueueAsync{T}(string, T, NewJob?, CancellationToken)"/>.
+    /// <see cref="RaftQueueClient.EnqueueAsync{T}(string, T, EnqueueOptions?, CancellationToken)"/>.
     /// </summary>
     /// <exception cref="PermanentFailureException">The payload cannot be serialized.</exception>
-    public void Then<T>(string queue, T payload, NewJob? options = null) => _run.Then(queue, ToFollowUp(payload, options));
+    public void Then<T>(string queue, T payload, EnqueueOptions? options = null) =>
+        _run.Then(queue, ToFollowUp(payload, options));
 
     /// <summary>
     /// Enqueues a follow-up job if this run succeeds, in the queue that its type declares with <see cref="JobOptionsAttribute"/>.
     /// </summary>
-    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="NewJob.Queue"/> is not set.</exception>
-    public void Then<T>(T payload, NewJob? options = null)
+    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="EnqueueOptions.Queue"/> is not set.</exception>
+    public void Then<T>(T payload, EnqueueOptions? options = null)
     {
         (string queue, NewJob job) = TypedJobs.Route(ToFollowUp(payload, options), JobTypes.TypeOf(payload));
         _run.Then(queue, job);
@@ -111,12 +112,12 @@ public sealed partial class JobContext
     public void ThenIfDead(string queue, NewJob job) => _run.ThenIfDead(queue, job);
 
     /// <inheritdoc cref="RunningJob.ThenIfDead"/>
-    public void ThenIfDead<T>(string queue, T payload, NewJob? options = null) =>
+    public void ThenIfDead<T>(string queue, T payload, EnqueueOptions? options = null) =>
         _run.ThenIfDead(queue, ToFollowUp(payload, options));
 
     /// <inheritdoc cref="RunningJob.ThenIfDead"/>
-    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="NewJob.Queue"/> is not set.</exception>
-    public void ThenIfDead<T>(T payload, NewJob? options = null)
+    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="EnqueueOptions.Queue"/> is not set.</exception>
+    public void ThenIfDead<T>(T payload, EnqueueOptions? options = null)
     {
         (string queue, NewJob job) = TypedJobs.Route(ToFollowUp(payload, options), JobTypes.TypeOf(payload));
         _run.ThenIfDead(queue, job);
@@ -138,7 +139,7 @@ public sealed partial class JobContext
                     : value;
     } = JobOutcome.Done();
 
-    private NewJob ToFollowUp<T>(T payload, NewJob? options)
+    private NewJob ToFollowUp<T>(T payload, EnqueueOptions? options)
     {
         RaftQueueClient client = Client;
         try

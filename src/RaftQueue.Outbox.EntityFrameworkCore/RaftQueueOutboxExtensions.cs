@@ -9,7 +9,7 @@ namespace Microsoft.EntityFrameworkCore;
 public static class RaftQueueOutboxExtensions
 {
     /// <summary>
-    /// Maps the outbox table so that <see cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, NewJob?)"/> can write to it.
+    /// Maps the outbox table so that <see cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, EnqueueOptions?)"/> can write to it.
     /// Call this method in <c>OnModelCreating</c>. The table is excluded from generated migrations; create it by passing the SQL
     /// from <see cref="OutboxSchema"/> to <c>migrationBuilder.Sql</c> in a migration.
     /// </summary>
@@ -42,21 +42,21 @@ public static class RaftQueueOutboxExtensions
         DbContext db,
         string queue,
         T payload,
-        NewJob? options = null
+        EnqueueOptions? options = null
     ) => Add(outbox, db, queue, await outbox.ToTextAsync(queue, payload, options).ConfigureAwait(false));
 
     /// <summary>
     /// Adds a job to the context's pending changes, for the queue that its type declares with <see cref="JobOptionsAttribute"/>.
     /// </summary>
-    /// <inheritdoc cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, NewJob?)"/>
-    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="NewJob.Queue"/> is not set.</exception>
-    public static Task EnqueueAsync<T>(this JobOutbox outbox, DbContext db, T payload, NewJob? options = null)
+    /// <inheritdoc cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, EnqueueOptions?)"/>
+    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="EnqueueOptions.Queue"/> is not set.</exception>
+    public static Task EnqueueAsync<T>(this JobOutbox outbox, DbContext db, T payload, EnqueueOptions? options = null)
     {
         (string queue, NewJob job) = outbox.Route(payload, options);
         return outbox.EnqueueAsync(db, queue, job);
     }
 
-    /// <inheritdoc cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, NewJob?)"/>
+    /// <inheritdoc cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, EnqueueOptions?)"/>
     [OverloadResolutionPriority(1)] // ensures that a NewJob is never treated as a payload
     public static async Task EnqueueAsync(this JobOutbox outbox, DbContext db, string queue, NewJob job) =>
         Add(outbox, db, queue, await outbox.ToTextAsync(queue, job).ConfigureAwait(false));

@@ -25,7 +25,7 @@ public sealed class JobOutbox(RaftQueueClient client, string? schema = null)
     /// <summary>
     /// Enqueues a job with any object as its JSON payload. Example: <c>await outbox.EnqueueAsync(connection, transaction, "mail",
     /// new Mail("ada@example.org"))</c>. The job's <see cref="JobSettings.Type"/> is the name of the object's type, as with
-    /// <see cref="RaftQueueClient.EnqueueAsync{T}(string, T, NewJob?, CancellationToken)"/>.
+    /// <see cref="RaftQueueClient.EnqueueAsync{T}(string, T, EnqueueOptions?, CancellationToken)"/>.
     /// </summary>
     /// <param name="connection">The connection on which the transaction is open.</param>
     /// <param name="transaction">The transaction that changes the application's data.</param>
@@ -37,39 +37,55 @@ public sealed class JobOutbox(RaftQueueClient client, string? schema = null)
     /// <see cref="NewJob.Ref"/> is set, or <see cref="NewJob.DependsOn"/> contains a <c>#name</c> reference instead of a job id.
     /// </exception>
     /// <exception cref="DbException">The database rejected the insert. Roll the transaction back.</exception>
+    [OverloadResolutionPriority(1)]
     public Task EnqueueAsync<T>(
         DbConnection connection,
         DbTransaction transaction,
         string queue,
         T payload,
-        NewJob? options = null,
+        EnqueueOptions? options,
         CancellationToken cancellationToken = default
-    ) => EnqueueAsync(connection, transaction, queue, client.ToJob(payload, options), cancellationToken);
+    ) => InsertAsync(connection, transaction, queue, client.ToJob(payload, options), cancellationToken);
 
     /// <summary>Enqueues an object in the queue that its type declares with <see cref="JobOptionsAttribute"/>.</summary>
-    /// <inheritdoc cref="EnqueueAsync{T}(DbConnection, DbTransaction, string, T, NewJob?, CancellationToken)"/>
-    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="NewJob.Queue"/> is not set.</exception>
+    /// <inheritdoc cref="EnqueueAsync{T}(DbConnection, DbTransaction, string, T, EnqueueOptions?, CancellationToken)"/>
+    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="EnqueueOptions.Queue"/> is not set.</exception>
+    [OverloadResolutionPriority(1)]
     public Task EnqueueAsync<T>(
         DbConnection connection,
         DbTransaction transaction,
         T payload,
-        NewJob? options = null,
+        EnqueueOptions? options,
         CancellationToken cancellationToken = default
     )
     {
         (string queue, NewJob job) = Route(payload, options);
-        return EnqueueAsync(connection, transaction, queue, job, cancellationToken);
+        return InsertAsync(connection, transaction, queue, job, cancellationToken);
     }
 
-    /// <summary>Enqueues a job.</summary>
-    /// <inheritdoc cref="EnqueueAsync{T}(DbConnection, DbTransaction, string, T, NewJob?, CancellationToken)"/>
-    [OverloadResolutionPriority(1)] // ensures that a NewJob is never treated as a payload
-    public async Task EnqueueAsync(
+    /// <inheritdoc cref="EnqueueAsync{T}(DbConnection, DbTransaction, string, T, EnqueueOptions?, CancellationToken)"/>
+    public Task EnqueueAsync<T>(
+        DbConnection connection,
+        DbTransaction transaction,
+        string queue,
+        T payload,
+        CancellationToken cancellationToken = default
+    ) => EnqueueAsync(connection, transaction, queue, payload, options: null, cancellationToken);
+
+    /// <inheritdoc cref="EnqueueAsync{T}(DbConnection, DbTransaction, T, EnqueueOptions?, CancellationToken)"/>
+    public Task EnqueueAsync<T>(
+        DbConnection connection,
+        DbTransaction transaction,
+        T payload,
+        CancellationToken cancellationToken = default
+    ) => EnqueueAsync(connection, transaction, payload, options: null, cancellationToken);
+
+    private async Task InsertAsync(
         DbConnection connection,
         DbTransaction transaction,
         string queue,
         NewJob job,
-        CancellationToken cancellationToken = default
+        CancellationToken cancellationToken
     )
     {
         ArgumentNullException.ThrowIfNull(connection);
@@ -84,9 +100,9 @@ public sealed class JobOutbox(RaftQueueClient client, string? schema = null)
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    internal (string Queue, NewJob Job) Route<T>(T payload, NewJob? options) => client.Route(payload, options);
+    internal (string Queue, NewJob Job) Route<T>(T payload, EnqueueOptions? options) => client.Route(payload, options);
 
-    internal Task<string> ToTextAsync<T>(string queue, T payload, NewJob? options) =>
+    internal Task<string> ToTextAsync<T>(string queue, T payload, EnqueueOptions? options) =>
         ToTextAsync(queue, client.ToJob(payload, options));
 
     /// <summary>Returns the value for the <c>job</c> column, which is the job in the format of the HTTP API.</summary>

@@ -64,9 +64,7 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
             Client
                 .Administration.ListJobsAsync(new JobFilter(), new() { IncludeContent = false })
                 // A listing omits the dependencies.
-                .Select(
-                    (JobInfo job, CancellationToken token) => new ValueTask<JobInfo?>(Client.GetJobAsync(job.Id, default, token))
-                )
+                .Select((JobInfo job, CancellationToken token) => new ValueTask<JobInfo?>(Client.GetJobAsync(job.Id, token)))
                 .OfType<JobInfo>()
                 .Select(job => job.IsFinished ? job with { Progress = null } : job)
         );

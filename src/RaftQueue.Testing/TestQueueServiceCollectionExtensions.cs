@@ -38,11 +38,16 @@ public static class TestQueueServiceCollectionExtensions
         services.AddKeyedSingleton(KeyedService.AnyKey, (provider, key) =>
             provider.GetRequiredKeyedService<RaftQueueClient>(key).Administration
         );
+        services.AddSingleton<IRaftQueueClient>(provider => provider.GetRequiredService<RaftQueueClient>());
+        services.AddKeyedSingleton<IRaftQueueClient>(KeyedService.AnyKey, (provider, key) =>
+            provider.GetRequiredKeyedService<RaftQueueClient>(key)
+        );
         return services;
     }
 
     private static bool IsClientOrWorkers(ServiceDescriptor service) =>
         service.ServiceType == typeof(RaftQueueClient)
+        || service.ServiceType == typeof(IRaftQueueClient)
         || (service.ServiceType == typeof(IHostedService) && service.ImplementationType == typeof(JobWorkers));
 
     private static TestQueue Create(IServiceProvider services, JsonSerializerOptions? json, string? clientName) =>

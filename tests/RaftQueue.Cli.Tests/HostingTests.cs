@@ -62,7 +62,7 @@ public sealed class HostingTests(SteadyCluster cluster)
         using IHost host = Build("objects", TimeSpan.FromSeconds(30));
         await host.StartAsync();
         RaftQueueClient client = host.Services.GetRequiredService<RaftQueueClient>();
-        var quickly = new NewJob { Retry = new RetryOptions { Base = TimeSpan.FromMilliseconds(1) } };
+        var quickly = new EnqueueOptions { Retry = new RetryOptions { Base = TimeSpan.FromMilliseconds(1) } };
         EnqueuedJob[] jobs =
         [
             await client.EnqueueAsync("objects", new Mail("ada")),
@@ -70,7 +70,7 @@ public sealed class HostingTests(SteadyCluster cluster)
             await client.EnqueueAsync("objects", new Invoice(12.50m)),
             await client.EnqueueAsync("objects", new Mail("noname")),
         ];
-        JobInfo?[] done = await Task.WhenAll(jobs.Select(job => client.GetJobAsync(job.Id, TimeSpan.FromSeconds(60))));
+        JobInfo?[] done = await Task.WhenAll(jobs.Select(job => client.WaitForJobAsync(job.Id, TimeSpan.FromSeconds(60))));
         Assert.Equal([JobState.Succeeded, JobState.Succeeded, JobState.Succeeded, JobState.Dead], done.Select(job => job!.State));
         Assert.Equal("""{"paid":12.50}""", done[2]!.Result!.Value.Text);
         Assert.Equal("no such address", done[3]!.Error);

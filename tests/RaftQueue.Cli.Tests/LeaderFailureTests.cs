@@ -40,7 +40,7 @@ public sealed class LeaderFailureTests : IAsyncLifetime
         {
             var producers = new ParallelOptions { MaxDegreeOfParallelism = 10 };
             await Parallel.ForAsync(0, Jobs, producers, async (number, cancellationToken) =>
-                await client.EnqueueAsync(Queue, number, cancellationToken: cancellationToken)
+                await client.EnqueueAsync(Queue, number, cancellationToken)
             );
             await Run.UntilAsync("the worker has acknowledged all jobs", () => Task.FromResult(_acknowledged.Count >= Jobs));
         }

@@ -30,11 +30,11 @@ public sealed class BatchTests
     public async Task ABatchThatFitsInOneRequestIsAtomic()
     {
         using RaftQueueClient client = _servers.Client();
-        EnqueuedJob last = await client.BatchAsync(
+        EnqueuedJob last = await client.EnqueueWithContinuationAsync(
             "q",
             Jobs(2),
             new NewJob { DependsOn = ["a"], OnDependencyFailure = DependencyFailureBehavior.Run },
-            "key"
+            new() { IdempotencyKey = "key" }
         );
         Assert.Equal("job2", last.Id);
         FakeRequest request = _servers.Requests.Single();
@@ -49,7 +49,7 @@ public sealed class BatchTests
     public async Task AnEmptyBatchEnqueuesTheFinalJobDirectly()
     {
         using RaftQueueClient client = _servers.Client();
-        await client.BatchAsync("q", [], new NewJob());
+        await client.EnqueueWithContinuationAsync("q", Array.Empty<NewJob>(), new NewJob());
         Assert.Equal("{}", _servers.Requests.Single().Body);
     }
 
@@ -57,7 +57,10 @@ public sealed class BatchTests
     public async Task ALargeBatchIsSplitIntoPartsWithDerivedKeys()
     {
         using RaftQueueClient client = _servers.Client();
-        Assert.Equal("last", (await client.BatchAsync("q", Jobs(1500), new NewJob(), "key")).Id);
+        Assert.Equal(
+            "last",
+            (await client.EnqueueWithContinuationAsync("q", Jobs(1500), new NewJob(), new() { IdempotencyKey = "key" })).Id
+        );
         Assert.Equal(["key:0", "key:1", "key"], _servers.Requests.Select(request => request.Key));
         Assert.Equal(
             [1000, 500],
@@ -78,7 +81,11 @@ public sealed class BatchTests
     public async Task NoPartExceedsTheRequestSizeLimit()
     {
         using RaftQueueClient client = _servers.Client();
-        await client.BatchAsync("q", Jobs(10, $"\"{new string('ä', 1 << 19)}\""), new NewJob { Queue = "other" });
+        await client.EnqueueWithContinuationAsync(
+            "q",
+            Jobs(10, $"\"{new string('ä', 1 << 19)}\""),
+            new NewJob { Queue = "other" }
+        );
         Assert.Equal(3, _servers.Requests.Count);
         Assert.All(_servers.Requests, request =>
             Assert.InRange(System.Text.Encoding.UTF8.GetByteCount(request.Body), 1, 8 << 20)
@@ -99,7 +106,7 @@ public sealed class BatchTests
         _rejectedRequest = rejectedRequest;
         using RaftQueueClient client = _servers.Client(retryFor: TimeSpan.Zero);
         RaftQueueException rejected = await Assert.ThrowsAsync<RaftQueueException>(() =>
-            client.BatchAsync("q", Jobs(1500), new NewJob())
+            client.EnqueueWithContinuationAsync("q", Jobs(1500), new NewJob())
         );
         Assert.Equal(("queue_full", 429, isUnknown), (rejected.Code, rejected.Status, rejected.IsOutcomeUnknown));
     }
@@ -108,7 +115,9 @@ public sealed class BatchTests
     public async Task TooManyDependenciesAreRejectedBeforeAnythingIsEnqueued()
     {
         using RaftQueueClient client = _servers.Client();
-        await Assert.ThrowsAsync<ArgumentException>(() => client.BatchAsync("q", Jobs(10_000), new NewJob { DependsOn = ["a"] }));
+        await Assert.ThrowsAsync<ArgumentException>(() =>
+            client.EnqueueWithContinuationAsync("q", Jobs(10_000), new NewJob { DependsOn = ["a"] })
+        );
         Assert.Empty(_servers.Requests);
     }
 

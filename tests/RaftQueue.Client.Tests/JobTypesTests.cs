@@ -89,7 +89,7 @@ public sealed partial class JobTypesTests
     {
         using RaftQueueClient client = new FakeQueue().Servers.Client();
         await Assert.ThrowsAsync<NotSupportedException>(() =>
-            client.EnqueueAsync("q", new UrgentMail("ada", 2), BaseOnlyContext.Default.Mail)
+            client.EnqueueAsync("q", NewJob.Of(new UrgentMail("ada", 2), BaseOnlyContext.Default.Mail))
         );
     }
 }

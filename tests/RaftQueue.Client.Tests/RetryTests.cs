@@ -27,7 +27,7 @@ public sealed class RetryTests
         for (int i = 0; i < 2; i++)
         {
             using Activity span = new Activity("repeat").SetIdFormat(ActivityIdFormat.W3C).Start();
-            await client.EnqueueAsync("q", new NewJob(), "key");
+            await client.EnqueueAsync("q", new NewJob(), new() { IdempotencyKey = "key" });
             await client.EnqueueBatchAsync("q", [new NewJob()], "key");
         }
 
@@ -85,7 +85,7 @@ public sealed class RetryTests
         using RaftQueueClient client = servers.Client();
         await client.EnqueueAsync("q", new NewJob());
         await client.EnqueueAsync("q", new NewJob());
-        await client.EnqueueAsync("q", new NewJob(), "mine");
+        await client.EnqueueAsync("q", new NewJob(), new() { IdempotencyKey = "mine" });
         string?[] keys = [.. servers.Requests.Select(request => request.Key)];
         Assert.Equal(3, keys.Distinct().Count());
         Assert.Equal("mine", keys[2]);

@@ -258,8 +258,8 @@ public sealed class SharedRequestTests
         Task[] calls =
         [
             client.EnqueueAsync("q", "first"),
-            client.EnqueueAsync("q", "named", JsonSerializer.Deserialize<NewJob>("""{"ref":"a"}""", JsonSerializerOptions.Web)),
-            client.EnqueueAsync("q", "dependent", new NewJob { DependsOn = ["#a"] }),
+            client.EnqueueAsync("q", "named", new() { Ref = "a" }),
+            client.EnqueueAsync("q", "dependent", new() { DependsOn = ["#a"] }),
             client.EnqueueAsync("q", "last"),
         ];
         gate.Open();

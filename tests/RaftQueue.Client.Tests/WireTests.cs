@@ -19,7 +19,7 @@ public sealed class WireTests
     {
         var servers = new FakeServers(_ => FakeServers.Json(201, """{"id":"a","state":"ready"}"""));
         using RaftQueueClient client = servers.Client();
-        await client.EnqueueAsync("q", new NewJob(), wait: TimeSpan.FromSeconds(30));
+        await client.EnqueueAsync("q", new NewJob(), new() { WaitForCapacity = TimeSpan.FromSeconds(30) });
         Assert.Equal("/v1/queues/q/jobs?waitMs=30000", servers.Requests.Single().Path);
     }
 
@@ -433,8 +433,8 @@ public sealed class WireTests
                 Payload = JsonText.Parse("null"),
                 Delay = TimeSpan.FromSeconds(1),
                 Tags = [],
-            },
-            ifVersion: 7
+                IfVersion = 7,
+            }
         );
         Assert.Equal(8, job!.Version);
         FakeRequest request = servers.Requests.Single();

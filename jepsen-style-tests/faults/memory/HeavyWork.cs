@@ -69,7 +69,7 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
         string queue = $"batches-{number}";
         (int jobs, int bytes) = number % 2 == 0 ? (1000, 8_000) : (8, 1_040_000);
         var job = new NewJob { Payload = JsonText.FromString(new string('x', bytes)) };
-        await client.EnqueueBatchAsync(queue, [.. Enumerable.Repeat(job, jobs)]);
+        await client.EnqueueManyAsync(queue, [.. Enumerable.Repeat(job, jobs)]);
         IReadOnlyList<JobInfo> leased;
         while ((leased = await client.Leases.LeaseAsync(new LeaseRequest([queue]) { MaxJobs = jobs })).Count > 0)
         {

@@ -42,7 +42,7 @@ internal sealed class UnreadResponses(ClusterNode node, Verdict verdict) : IDisp
         JobInfo running = (await hostile.Leases.LeaseAsync(new LeaseRequest(["a-running"]) { Lease = TimeSpan.FromHours(1) }))[0];
         await hostile.Administration.PauseQueueAsync("a-leased");
         for (int i = 0; i < JobsToLease; i += 6)
-            await hostile.EnqueueBatchAsync("a-leased", [.. Enumerable.Repeat(LargeJob, 6)]);
+            await hostile.EnqueueManyAsync("a-leased", [.. Enumerable.Repeat(LargeJob, 6)]);
 
         await OpenAsync([
             Request("GET", $"/v1/jobs/{awaited}?waitMs=60000"),

@@ -97,7 +97,7 @@ internal sealed class Orders(IReadOnlyList<Uri> servers) : IDisposable
                 await _client.EnqueueAsync("shipments", job with { DependsOn = [payment.Id], Group = $"{order % 5}" });
                 await _client.EnqueueAsync("notices", job with { Delay = TimeSpan.FromMilliseconds(100) });
                 // Waiting for the payment keeps the backlog small on a slow machine.
-                if (await _client.GetJobAsync(payment.Id, TimeSpan.FromSeconds(1)) is null)
+                if (await _client.WaitForJobAsync(payment.Id, TimeSpan.FromSeconds(1)) is null)
                     _errors.Enqueue($"order {order}: the payment {payment.Id} was not found");
             }
             catch (RaftQueueException exception)

@@ -18,7 +18,7 @@ await queue.Administration.PutQueueAsync("payments", new QueueSettings { DeadLet
 
 app.MapPost("/orders", async (Order order) =>
 {
-    var options = new NewJob { Limits = ["bank"], Unique = new UniqueOptions($"order-{order.Id}") };
+    var options = new EnqueueOptions { Limits = ["bank"], Unique = new UniqueOptions($"order-{order.Id}") };
     EnqueuedJob payment = await queue.EnqueueAsync("payments", order, options);
     return Results.Accepted(value: payment.Id);
 });

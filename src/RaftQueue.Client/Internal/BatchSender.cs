@@ -4,49 +4,45 @@ using System.Text.Json;
 namespace RaftQueue.Client;
 
 /// <summary>Enqueues lists of jobs that may need several requests.</summary>
-internal sealed class BatchSender(RaftQueueClient client)
+internal sealed class BatchSender(RaftQueueClient client, EnqueueOptions? options)
 {
     private const int MaxDependencies = 10_000;
+
+    private readonly string? _key = options?.IdempotencyKey;
+    private readonly TimeSpan? _wait = options?.WaitForCapacity;
+    private readonly EnqueueOptions? _settings = options?.WithoutRequestSettings();
 
     /// <summary>Enqueues one job for each payload. If the queue is null, each job goes to its own.</summary>
     public Task<IReadOnlyList<EnqueuedJob>> SendAsync<T>(
         string? queue,
         IEnumerable<T> payloads,
-        NewJob? options,
-        string? idempotencyKey,
         CancellationToken cancellationToken
-    ) => SendManyAsync(RouteMany(queue, payloads, options), idempotencyKey, cancellationToken);
+    ) => SendManyAsync(RouteMany(queue, payloads, _settings), cancellationToken);
 
-    /// <inheritdoc cref="RaftQueueClient.BatchAsync"/>
-    public async Task<EnqueuedJob> SendWithContinuationAsync(
+    /// <summary>Enqueues one job for each payload, and returns the job that waits for them.</summary>
+    public async Task<EnqueuedJob> SendWithContinuationAsync<T, TNext>(
         string queue,
-        IReadOnlyList<NewJob> jobs,
-        NewJob continuation,
-        string? idempotencyKey,
+        IEnumerable<T> payloads,
+        TNext next,
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(jobs);
-        ArgumentNullException.ThrowIfNull(continuation);
+        ArgumentNullException.ThrowIfNull(payloads);
+        List<NewJob> jobs = [.. payloads.Select(payload => client.ItemToJob(payload, options: null))];
+        NewJob continuation = client.ToJob(next, _settings);
         List<string> dependsOn = [.. continuation.DependsOn ?? []];
         if (dependsOn.Count + jobs.Count > MaxDependencies)
-            throw new ArgumentException($"A job can depend on at most {MaxDependencies} other jobs.", nameof(jobs));
+            throw new ArgumentException($"A job can depend on at most {MaxDependencies} other jobs.", nameof(payloads));
         string lastQueue = continuation.Queue ?? continuation.DeclaredQueue ?? queue;
         NewJob last = continuation with { Queue = null };
         if (jobs.Count == 0)
-            return await client
-                .EnqueueAsync(lastQueue, last, idempotencyKey, cancellationToken: cancellationToken)
-                .ConfigureAwait(false);
+            return await client.EnqueueJobAsync(lastQueue, last, _key, _wait, cancellationToken).ConfigureAwait(false);
         if (lastQueue == queue && SplitIntoRequests([.. jobs, last]).Count == 1)
         {
             string[] names = [.. jobs.Select((_, i) => i.ToString(CultureInfo.InvariantCulture))];
             last = last with { DependsOn = [.. dependsOn, .. names.Select(name => "#" + name)] };
             NewJob[] all = [.. jobs.Select((job, i) => job with { Ref = names[i] }), last];
-            return (
-                await client
-                    .EnqueueBatchAsync(queue, all, idempotencyKey, cancellationToken: cancellationToken)
-                    .ConfigureAwait(false)
-            )[^1];
+            return (await client.EnqueueBatchAsync(queue, all, _key, _wait, cancellationToken).ConfigureAwait(false))[^1];
         }
 
         int before = dependsOn.Count;
@@ -54,26 +50,16 @@ internal sealed class BatchSender(RaftQueueClient client)
         {
             foreach ((int i, IReadOnlyList<NewJob> part) in SplitIntoRequests(jobs).Index())
             {
-                string? key = idempotencyKey is null ? null : $"{idempotencyKey}:{i}";
+                string? key = _key is null ? null : $"{_key}:{i}";
                 dependsOn.AddRange(
-                    (
-                        await client
-                            .EnqueueBatchAsync(queue, part, key, cancellationToken: cancellationToken)
-                            .ConfigureAwait(false)
-                    ).Select(job => job.Id)
+                    (await client.EnqueueBatchAsync(queue, part, key, _wait, cancellationToken).ConfigureAwait(false)).Select(
+                        job => job.Id
+                    )
                 );
             }
 
             return await client
-                .EnqueueAsync(
-                    lastQueue,
-                    last with
-                    {
-                        DependsOn = dependsOn,
-                    },
-                    idempotencyKey,
-                    cancellationToken: cancellationToken
-                )
+                .EnqueueJobAsync(lastQueue, last with { DependsOn = dependsOn }, _key, _wait, cancellationToken)
                 .ConfigureAwait(false);
         }
         catch (RaftQueueException exception) when (dependsOn.Count > before && !exception.IsOutcomeUnknown)
@@ -105,7 +91,7 @@ internal sealed class BatchSender(RaftQueueClient client)
         return parts;
     }
 
-    private List<(string Queue, NewJob Job)> RouteMany<T>(string? queue, IEnumerable<T> payloads, NewJob? options)
+    private List<(string Queue, NewJob Job)> RouteMany<T>(string? queue, IEnumerable<T> payloads, EnqueueOptions? options)
     {
         ArgumentNullException.ThrowIfNull(payloads);
         if (options?.Unique is not null)
@@ -129,7 +115,6 @@ internal sealed class BatchSender(RaftQueueClient client)
 
     private async Task<IReadOnlyList<EnqueuedJob>> SendManyAsync(
         List<(string Queue, NewJob Job)> jobs,
-        string? idempotencyKey,
         CancellationToken cancellationToken
     )
     {
@@ -146,9 +131,9 @@ internal sealed class BatchSender(RaftQueueClient client)
                 var positions = new Queue<int>(queue);
                 foreach (List<NewJob> part in SplitIntoRequests([.. queue.Select(i => jobs[i].Job)]))
                 {
-                    string? key = idempotencyKey is null ? null : $"{idempotencyKey}:{requests++}";
+                    string? key = _key is null ? null : $"{_key}:{requests++}";
                     IReadOnlyList<EnqueuedJob> sent = await client
-                        .EnqueueBatchAsync(queue.Key, part, key, wait: null, cancellationToken)
+                        .EnqueueBatchAsync(queue.Key, part, key, _wait, cancellationToken)
                         .ConfigureAwait(false);
                     foreach (EnqueuedJob result in sent)
                         results[positions.Dequeue()] = result;

@@ -40,6 +40,10 @@ public sealed record JobChange
     [JsonIgnore]
     public bool ClearResumeState { get; init; }
 
+    /// <summary>If set, the job is only changed if its <see cref="JobInfo.Version"/> has this value.</summary>
+    [JsonIgnore]
+    public long? IfVersion { get; init; }
+
     /// <summary>JSON <c>null</c> is the only value that the server accepts.</summary>
     [JsonInclude]
     internal JsonText? ResumeState => ClearResumeState ? default(JsonText) : null;

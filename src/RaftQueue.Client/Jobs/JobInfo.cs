@@ -129,7 +129,7 @@ public sealed record JobInfo
     public JsonText? ResumeState { get; init; }
 
     /// <summary>
-    /// Whether the job is finished by <see cref="RaftQueueClient.CompleteAsync"/> instead of a worker. Omitted when jobs are
+    /// Whether the job is finished by <c>IRaftQueueClient.CompleteAsync</c> instead of a worker. Omitted when jobs are
     /// listed without their content, but <see cref="Reason"/> still shows that such a job is waiting.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

@@ -7,9 +7,18 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace RaftQueue.Client;
 
-/// <summary>A job to enqueue. Settings that are null use the queue's defaults, and then the server's.</summary>
+/// <summary>
+/// A complete job, which an enqueue accepts in place of a payload. Use it for raw JSON, for bytes, or to give each job of a
+/// list its own settings. Settings that are null use the queue's defaults, and then the server's.
+/// </summary>
 public sealed record NewJob : JobSettings
 {
+    /// <summary>Creates a job without a payload or settings.</summary>
+    public NewJob() { }
+
+    internal NewJob(EnqueueOptions options)
+        : base(options) { }
+
     /// <summary>
     /// Creates a job with this payload. The payload's runtime type determines the serialized properties,
     /// <see cref="JobSettings.Type"/> (see <see cref="JobTypes.NameOf"/>) and the settings of <see cref="JobOptionsAttribute"/>.
@@ -31,7 +40,7 @@ public sealed record NewJob : JobSettings
 
     /// <summary>
     /// The destination queue of a follow-up or continuation (see <see cref="Ack.Then"/> and
-    /// <see cref="RaftQueueClient.BatchAsync"/>), or of a call without a queue argument. If a call takes the queue as an
+    /// <c>EnqueueWithContinuationAsync</c>), or of a call without a queue argument. If a call takes the queue as an
     /// argument, the server rejects this property.
     /// </summary>
     public string? Queue { get; init; }
@@ -81,7 +90,7 @@ public sealed record NewJob : JobSettings
     public string? Error { get; init; }
 
     /// <summary>
-    /// Whether the job waits for <see cref="RaftQueueClient.CompleteAsync"/> instead of a worker. It is never leased, and cannot
+    /// Whether the job waits for <c>IRaftQueueClient.CompleteAsync</c> instead of a worker. It is never leased, and cannot
     /// have <see cref="DependsOn"/>. Its timeout is <see cref="JobSettings.ExpireAfter"/>.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

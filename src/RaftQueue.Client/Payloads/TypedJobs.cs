@@ -43,7 +43,7 @@ internal static class TypedJobs
 
     /// <summary>Rejects a list of jobs in a call for one job, because no handler of its items would receive it.</summary>
     /// <exception cref="ArgumentException">The payload is such a list, and the options do not name a job type.</exception>
-    public static T RequireSingle<T>(T payload, NewJob? options) =>
+    public static T RequireSingle<T>(T payload, EnqueueOptions? options) =>
         options?.Type is null && JobTypes.IsListOfJobs(payload)
             ? throw new ArgumentException(
                 "This call creates one job, but the payload is a list. For one job per item, use EnqueueManyAsync or repeat "

@@ -83,7 +83,7 @@ internal sealed class RunEvents(ResumableRun run)
         {
             // An idempotency key prevents batching, whose response does not describe the holder of a key.
             enqueued = await run
-                .Client.EnqueueAsync(use.Queue, job, Guid.NewGuid().ToString("N"), wait: null, run.HandlerToken)
+                .Client.EnqueueJobAsync(use.Queue, job, Guid.NewGuid().ToString("N"), wait: null, run.HandlerToken)
                 .ConfigureAwait(false);
         }
         catch (RaftQueueException exception) when (OutcomeActions.IsPermanent(exception))

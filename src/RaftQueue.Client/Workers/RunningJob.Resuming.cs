@@ -188,28 +188,47 @@ public sealed partial class RunningJob
 
     /// <summary>
     /// Runs a step that enqueues an external job, and returns that job's id. Trigger the event in a later step, and then call
-    /// <see cref="WaitForEventAsync"/>. The event's sender calls <see cref="RaftQueueClient.CompleteAsync"/>.
+    /// <see cref="WaitForEventAsync"/>. The event's sender calls <c>IRaftQueueClient.CompleteAsync</c>.
     /// </summary>
     /// <param name="name">The name of the step.</param>
     /// <param name="timeout">
     /// How long after its creation the external job dies unless it is completed. If null, only its queue's default applies.
     /// </param>
     /// <param name="options">
-    /// Settings such as a unique key, by which the sender can find the job. <see cref="NewJob.Queue"/> defaults to this job's
-    /// queue, <see cref="JobSettings.Keep"/> to 14 days, and the key to <c>ID:RUNS:NAME</c> of this job and step. This job fails
+    /// Settings such as a unique key, by which the sender can find the job. <see cref="EnqueueOptions.Queue"/> defaults to this
+    /// job's queue, <c>Keep</c> to 14 days, and the key to <c>ID:RUNS:NAME</c> of this job and step. This job fails
     /// permanently if it did not create the holder of the key, or has used the key for another event that has not timed out.
     /// </param>
     /// <param name="shared">Whether to use any external job that holds the key, so that several jobs wait for one event.</param>
     /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}})" path="/exception"/>
-    public Task<string> CreateExternalAsync(string name, TimeSpan? timeout, NewJob? options = null, bool shared = false) =>
-        GetOrCreateResumable().Events.CreateAsync(name, timeout, options ?? new NewJob(), shared);
+    public Task<string> CreateExternalAsync(
+        string name,
+        TimeSpan? timeout,
+        EnqueueOptions? options = null,
+        bool shared = false
+    ) => GetOrCreateResumable().Events.CreateAsync(name, timeout, options?.ToJob() ?? new NewJob(), shared);
+
+    /// <summary>Runs a step that enqueues an external job with a payload, such as what to approve, and returns its id.</summary>
+    /// <inheritdoc cref="CreateExternalAsync(string, TimeSpan?, EnqueueOptions?, bool)"/>
+    public Task<string> CreateExternalAsync<T>(
+        string name,
+        TimeSpan? timeout,
+        T payload,
+        EnqueueOptions? options,
+        bool shared = false
+    )
+    {
+        ResumableRun run = GetOrCreateResumable();
+        NewJob job = (options?.ToJob() ?? new NewJob()) with { Payload = run.Client.ToJson(payload) };
+        return run.Events.CreateAsync(name, timeout, job, shared);
+    }
 
     /// <summary>
     /// Waits for an external job, without holding a worker or using an attempt. The first call unwinds the handler. When the
     /// external job has finished, the handler runs again from its start, and the call returns that job.
     /// </summary>
     /// <param name="name">Identifies the wait. It must be unique among the waits of the run.</param>
-    /// <param name="id">The id from <see cref="CreateExternalAsync"/>. It must be the same in every run.</param>
+    /// <param name="id">The id from <see cref="CreateExternalAsync(string, TimeSpan?, EnqueueOptions?, bool)"/>. It must be the same in every run.</param>
     /// <returns>
     /// The external job with its result. Its state is <see cref="JobState.Succeeded"/>, <see cref="JobState.Dead"/> after an
     /// error or a timeout, or <see cref="JobState.Cancelled"/>.

@@ -28,6 +28,7 @@ internal static class ClientRegistry
             );
         }
 
+        services.TryAddKeyedSingleton<IRaftQueueClient>(clientName, (provider, _) => Resolve(provider, clientName));
         services.TryAddKeyedSingleton(clientName, (provider, _) => Resolve(provider, clientName).Administration);
         return services.AddKeyedSingleton(clientName, (provider, _) => Create(provider, options(provider)));
     }

@@ -108,7 +108,7 @@ internal static class StoredJob
             var change = new JobChange { Payload = (payload with { Parameters = parameters }).ToJson() };
             try
             {
-                if (await client.ChangeAsync(id, change, job.Version).ConfigureAwait(false) is { } changed)
+                if (await client.ChangeAsync(id, change with { IfVersion = job.Version }).ConfigureAwait(false) is { } changed)
                     return changed;
             }
             catch (RaftQueueException exception) when (exception.Code == "version_mismatch")

@@ -171,7 +171,10 @@ internal static class EnqueueCommand
         }
 
         NewJob job = payload is null ? template : template with { Payload = Parse(payload, parsed.GetValue(Text)) };
-        Write(await run.Client.EnqueueAsync(queue, job, key, parsed.GetValue(Wait)), run.IsJson);
+        Write(
+            await run.Client.EnqueueAsync(queue, job, new() { IdempotencyKey = key, WaitForCapacity = parsed.GetValue(Wait) }),
+            run.IsJson
+        );
         return ExitCode.Success;
     }
 

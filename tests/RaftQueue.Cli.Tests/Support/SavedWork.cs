@@ -41,7 +41,7 @@ internal sealed class SavedWork
         await client.Leases.NackAsync(new Nack(leased[1].Lease!.Token!, "broken") { Dead = true });
         await client.CancelAsync((await client.EnqueueAsync(Queue, Job("3"))).Id);
         work._unique = await client.EnqueueAsync(Queue, UniqueJob);
-        work._keyed = await client.EnqueueAsync(Queue, Job("4"), idempotencyKey: "once");
+        work._keyed = await client.EnqueueAsync(Queue, Job("4"), new() { IdempotencyKey = "once" });
         await client.EnqueueAsync(
             "held",
             Job("5") with
@@ -92,7 +92,7 @@ internal sealed class SavedWork
         Assert.True(again.Lease!.Fence > _held.Lease!.Fence + 1_000_000);
         EnqueuedJob duplicate = await copy.EnqueueAsync(Queue, UniqueJob);
         Assert.Equal((_unique.Id, true), (duplicate.Id, duplicate.Duplicate));
-        Assert.Equal(_keyed.Id, (await copy.EnqueueAsync(Queue, Job("4"), idempotencyKey: "once")).Id);
+        Assert.Equal(_keyed.Id, (await copy.EnqueueAsync(Queue, Job("4"), new() { IdempotencyKey = "once" })).Id);
     }
 
     private static NewJob UniqueJob => Job("6") with { Delay = TimeSpan.FromHours(1), Unique = new UniqueOptions("k") };

@@ -5,7 +5,7 @@ namespace RaftQueue.Testing.Tests;
 /// <summary>Tests that a job never acts on an event that was meant for another job or another wait.</summary>
 public sealed class EventRuleTests : ResumingFixture
 {
-    private static readonly NewJob Order = new() { Unique = new UniqueOptions("order-1") };
+    private static readonly EnqueueOptions Order = new() { Unique = new UniqueOptions("order-1") };
 
     [Fact]
     public async Task TheEventOfACancelledJobIsNotAdopted()
@@ -23,7 +23,7 @@ public sealed class EventRuleTests : ResumingFixture
         {
             await Client.EnqueueAsync(
                 "work",
-                Order with
+                Order.ToJob() with
                 {
                     External = true,
                     Parent = Parent.Id,
@@ -56,7 +56,7 @@ public sealed class EventRuleTests : ResumingFixture
     [Fact]
     public async Task ReplacingAnEventIsRejected()
     {
-        var options = new NewJob { Unique = new UniqueOptions("order-1") { OnConflict = UniqueConflict.Replace } };
+        var options = new EnqueueOptions { Unique = new UniqueOptions("order-1") { OnConflict = UniqueConflict.Replace } };
         await RunAsync(() => Context.CreateExternalAsync("a", timeout: null, options));
         AssertRejected("UniqueConflict.Replace");
     }
@@ -97,7 +97,7 @@ public sealed class EventRuleTests : ResumingFixture
     [Fact]
     public async Task AnInvalidExternalJobIsRejected()
     {
-        await RunAsync(() => Context.CreateExternalAsync("a", timeout: null, new NewJob { MaxAttempts = -1 }));
+        await RunAsync(() => Context.CreateExternalAsync("a", timeout: null, new() { MaxAttempts = -1 }));
         AssertRejected("external job \"a\" was rejected");
     }
 
@@ -105,7 +105,7 @@ public sealed class EventRuleTests : ResumingFixture
     public async Task AUniqueConflictOnlyFailsTheAttempt()
     {
         await Client.EnqueueAsync("work", Order with { External = true });
-        var options = new NewJob { Unique = new UniqueOptions("order-1") { OnConflict = UniqueConflict.Reject } };
+        var options = new EnqueueOptions { Unique = new UniqueOptions("order-1") { OnConflict = UniqueConflict.Reject } };
         await RunAsync(() => Context.CreateExternalAsync("a", timeout: null, options));
         Assert.Equal(Parent.MaxAttempts, Runs);
     }

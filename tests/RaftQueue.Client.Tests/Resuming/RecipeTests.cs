@@ -54,11 +54,11 @@ public sealed class RecipeTests : IAsyncLifetime
     {
         public async Task HandleAsync(Expense job, JobContext context, CancellationToken cancellationToken)
         {
-            string approvalId = await context.CreateExternalAsync("approval", 7 * Day, new NewJob { Unique = new(job.Id) });
+            string approvalId = await context.CreateExternalAsync("approval", 7 * Day, new() { Unique = new(job.Id) });
             await context.StepAsync("schedule-reminder", async () =>
             {
                 // The key prevents a second reminder if the step is repeated.
-                var options = new NewJob { Delay = Day, Unique = new($"remind-{approvalId}") };
+                var options = new EnqueueOptions { Delay = Day, Unique = new($"remind-{approvalId}") };
                 await context.Client.EnqueueAsync("work", new Reminder(job.Id, approvalId), options, cancellationToken);
             });
             if (await context.WaitForEventAsync("approval", approvalId) is { State: JobState.Succeeded })
@@ -70,7 +70,7 @@ public sealed class RecipeTests : IAsyncLifetime
     {
         public async Task HandleAsync(Reminder job, JobContext context, CancellationToken cancellationToken)
         {
-            JobInfo? approval = await context.Client.GetJobAsync(job.ApprovalId, cancellationToken: cancellationToken);
+            JobInfo? approval = await context.Client.GetJobAsync(job.ApprovalId, cancellationToken);
             if (approval?.State == JobState.Blocked)
                 await mailer.SendAsync($"Please approve {job.ExpenseId}");
         }
@@ -127,7 +127,7 @@ public sealed class RecipeTests : IAsyncLifetime
             // All events exist before the first wait, so the votes may arrive in any order.
             var ballots = new Dictionary<string, string>();
             foreach (string voter in job.Voters)
-                ballots[voter] = await context.CreateExternalAsync(voter, Day, new NewJob { Unique = new($"{job.Id}-{voter}") });
+                ballots[voter] = await context.CreateExternalAsync(voter, Day, new() { Unique = new($"{job.Id}-{voter}") });
 
             int inFavor = 0;
             foreach (string voter in job.Voters)
@@ -187,7 +187,7 @@ public sealed class RecipeTests : IAsyncLifetime
     {
         public async Task HandleAsync(ExpenseV2 job, JobContext context, CancellationToken cancellationToken)
         {
-            string auditId = await context.CreateExternalAsync("audit", 7 * Day, new NewJob { Unique = new($"audit-{job.Id}") });
+            string auditId = await context.CreateExternalAsync("audit", 7 * Day, new() { Unique = new($"audit-{job.Id}") });
             if (await context.WaitForEventAsync("audit", auditId) is { State: JobState.Succeeded })
                 await context.StepAsync("pay", () => mailer.SendAsync($"Audited and paid {job.Id}"));
         }

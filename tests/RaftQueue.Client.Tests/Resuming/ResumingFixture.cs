@@ -25,7 +25,7 @@ public abstract class ResumingFixture(IJobMiddleware? middleware = null) : Queue
             (Context, Runs) = (context, Runs + 1);
             return handle();
         };
-        await Client.EnqueueAsync("work", 0, new NewJob { MaxAttempts = 4 });
+        await Client.EnqueueAsync("work", 0, new() { MaxAttempts = 4 });
         await RunAttemptsAsync();
     }
 

@@ -45,7 +45,7 @@ public sealed class StepTests : QueueFixture
             }
 
             await context.StepAsync("c", () => Run("c"));
-            context.Then("work", charged, new NewJob { Delay = TimeSpan.FromDays(1) });
+            context.Then("work", charged, new() { Delay = TimeSpan.FromDays(1) });
         };
         await EnqueueAndRunAsync();
         Assert.Equal("""{"steps":{"a":null,"b":41},"cursors":{"a":2}}""", Queue.Jobs[0].ResumeState?.Text);

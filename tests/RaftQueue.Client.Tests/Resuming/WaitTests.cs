@@ -23,7 +23,7 @@ public sealed class WaitTests : QueueFixture
     {
         string? results = null;
         EnqueuedJob earlier = await Client.EnqueueAsync("work", 9);
-        await RunParentAsync(new NewJob { DependsOn = [earlier.Id], MaxAttempts = 1 }, async context =>
+        await RunParentAsync(new EnqueueOptions { DependsOn = [earlier.Id], MaxAttempts = 1 }, async context =>
         {
             context.Then("work", 8);
             Assert.Empty(await context.WaitForJobsAsync<int>("none", []));
@@ -44,7 +44,7 @@ public sealed class WaitTests : QueueFixture
     [Fact]
     public async Task ADeadChildKillsTheParentByDefault()
     {
-        await RunParentAsync(new NewJob(), context => context.WaitForJobsAsync("a", [1, -2]));
+        await RunParentAsync(new EnqueueOptions(), context => context.WaitForJobsAsync("a", [1, -2]));
         Assert.Equal((JobState.Dead, "dependency"), (Parent.State, Parent.Reason));
         Assert.Equal("""{"waits":{"a":{"first":0,"count":2,"digest":"e6ef5baf36a36eb0"}}}""", Parent.ResumeState?.Text);
     }
@@ -52,7 +52,7 @@ public sealed class WaitTests : QueueFixture
     [Fact]
     public async Task TheJobWaitsEvenIfTheHandlerCatchesTheInterruption()
     {
-        await RunParentAsync(new NewJob(), async context =>
+        await RunParentAsync(new EnqueueOptions(), async context =>
         {
             string id = await context.CreateExternalAsync("event", timeout: null);
             await Assert.ThrowsAsync<JobInterruptedException>(() => context.WaitForEventAsync("event", id));
@@ -64,7 +64,7 @@ public sealed class WaitTests : QueueFixture
     [Fact]
     public async Task AnInvalidWaitMakesTheJobDeadAndIsNotStored()
     {
-        await RunParentAsync(new NewJob(), context =>
+        await RunParentAsync(new EnqueueOptions(), context =>
         {
             context.Cursor("c", 0).Advance(1);
             return context.WaitForEventAsync("event", context.Job.Id);
@@ -83,13 +83,13 @@ public sealed class WaitTests : QueueFixture
             "events",
             new QueueSettings { Defaults = new JobDefaults { Keep = TimeSpan.FromHours(1) } }
         );
-        await RunParentAsync(new NewJob(), async context =>
+        await RunParentAsync(new EnqueueOptions(), async context =>
         {
-            string id = await context.CreateExternalAsync("event", TimeSpan.FromDays(1), new NewJob { Queue = "events" });
+            string id = await context.CreateExternalAsync("event", TimeSpan.FromDays(1), new() { Queue = "events" });
             await context.StepAsync("trigger", async () =>
             {
                 Assert.Equal(Start.AddDays(1), (await Client.GetJobAsync(id))!.ExpiresAt);
-                await (error is null ? Client.CompleteAsync(id, JsonText.From(7)) : Client.CompleteWithErrorAsync(id, error));
+                await (error is null ? Client.CompleteAsync(id, 7) : Client.CompleteWithErrorAsync(id, error));
                 Clock.Advance(TimeSpan.FromHours(2));
             });
             outcome = await context.WaitForEventAsync("event", id);
@@ -105,10 +105,10 @@ public sealed class WaitTests : QueueFixture
     {
         var ids = new List<string>();
         await Client.Administration.PutQueueAsync("events", new QueueSettings { UniqueBy = ["/order"] });
-        await RunParentAsync(new NewJob(), async context =>
+        await RunParentAsync(new EnqueueOptions(), async context =>
         {
             foreach (string name in new[] { "event", new('é', 200), new('é', 201) })
-                ids.Add(await context.CreateExternalAsync(name, timeout: null, new NewJob { Queue = "events" }));
+                ids.Add(await context.CreateExternalAsync(name, timeout: null, new() { Queue = "events" }));
         });
         Assert.Equal(3, ids.Distinct().Count());
         Assert.Equal($"{Parent.Id}:0:event", (await Client.GetJobAsync(ids[0]))!.UniqueKey);
@@ -121,10 +121,13 @@ public sealed class WaitTests : QueueFixture
     {
         Handle = async (amount, context, _) =>
         {
-            var options = new NewJob { Payload = JsonText.From(amount), Unique = key is null ? null : new UniqueOptions(key) };
-            await context.WaitForEventAsync("approval", await context.CreateExternalAsync("approval", timeout: null, options));
+            var options = new EnqueueOptions { Unique = key is null ? null : new UniqueOptions(key) };
+            await context.WaitForEventAsync(
+                "approval",
+                await context.CreateExternalAsync("approval", timeout: null, amount, options)
+            );
         };
-        var refund = new NewJob { Unique = new UniqueOptions("refund") { OnConflict = UniqueConflict.Replace } };
+        var refund = new EnqueueOptions { Unique = new UniqueOptions("refund") { OnConflict = UniqueConflict.Replace } };
         foreach (int amount in (int[])[10, 10, 9_999])
         {
             await Client.EnqueueAsync("work", amount, refund);
@@ -137,8 +140,8 @@ public sealed class WaitTests : QueueFixture
     [Fact]
     public async Task OnlyAnExternalJobMayAlreadyHoldTheKey()
     {
-        var shared = new NewJob { Unique = new UniqueOptions("shared") };
-        var own = new NewJob { Unique = new UniqueOptions("own") };
+        var shared = new EnqueueOptions { Unique = new UniqueOptions("shared") };
+        var own = new EnqueueOptions { Unique = new UniqueOptions("own") };
         EnqueuedJob holder = await Client.EnqueueAsync("work", shared with { External = true });
         await RunParentAsync(own, async context =>
         {
@@ -157,14 +160,14 @@ public sealed class WaitTests : QueueFixture
         var outcomes = new List<(JobState?, JsonText?, string?, string?)>();
         string id = (await Client.EnqueueAsync("events", new NewJob { External = true })).Id;
         await Client.CompleteWithErrorAsync(id, "declined");
-        await RunParentAsync(new NewJob { MaxAttempts = 1 }, async context =>
+        await RunParentAsync(new EnqueueOptions { MaxAttempts = 1 }, async context =>
         {
             JobDependency outcome = await context.WaitForEventAsync("event", id);
             outcomes.Add((outcome.State, outcome.Result, outcome.Reason, outcome.Error));
             throw new IOException();
         });
         await Client.RetryAsync(id);
-        await Client.CompleteAsync(id, JsonText.From(7));
+        await Client.CompleteAsync(id, 7);
         await Client.RetryAsync(Parent.Id);
         await Queue.RunDueJobsAsync();
         Assert.Equal([(JobState.Dead, null, "external", "declined"), (JobState.Dead, null, "external", "declined")], outcomes);
@@ -202,17 +205,17 @@ public sealed class WaitTests : QueueFixture
     [Fact]
     public async Task FollowUpJobsCanBeJoined()
     {
-        await RunParentAsync(new NewJob(), context =>
+        await RunParentAsync(new EnqueueOptions(), context =>
         {
-            context.Then("work", 1, new NewJob { Ref = "a" });
-            context.Then("work", 2, new NewJob { Ref = "b" });
-            context.Then("work", 3, new NewJob { DependsOn = ["#a", "#b"] });
+            context.Then("work", 1, new() { Ref = "a" });
+            context.Then("work", 2, new() { Ref = "b" });
+            context.Then("work", 3, new() { DependsOn = ["#a", "#b"] });
             return Task.CompletedTask;
         });
         Assert.Equal(["10", "20"], Queue.Jobs[^1].Dependencies.Select(job => job.Result?.Text));
     }
 
-    private async Task RunParentAsync(NewJob options, Func<JobContext, Task> parent)
+    private async Task RunParentAsync(EnqueueOptions options, Func<JobContext, Task> parent)
     {
         Handle = (number, context, _) =>
         {

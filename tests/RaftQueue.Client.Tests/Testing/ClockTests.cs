@@ -24,7 +24,7 @@ public sealed class ClockTests : QueueFixture
         await Client.EnqueueAsync(
             "work",
             -1,
-            new NewJob
+            new()
             {
                 Delay = duration,
                 Retry = retry,
@@ -51,7 +51,7 @@ public sealed class ClockTests : QueueFixture
     [Fact]
     public async Task ALeaseExpiresAtTheExactMillisecond()
     {
-        await Client.EnqueueAsync("work", 1, new NewJob { MaxAttempts = 1 });
+        await Client.EnqueueAsync("work", 1, new() { MaxAttempts = 1 });
         Assert.Single(await Client.Leases.LeaseAsync(new LeaseRequest(["work"]) { Lease = TimeSpan.FromMinutes(1) }));
         Clock.Advance(TimeSpan.FromMinutes(1) - Millisecond);
         Assert.Equal([JobState.Leased], States);
@@ -65,7 +65,7 @@ public sealed class ClockTests : QueueFixture
         Handle = async (_, context, token) =>
         {
             Clock.Advance(TimeSpan.FromHours(1));
-            context.Outcome = JobOutcome.Done(JsonText.From((await Client.GetJobAsync(context.Job.Id, default, token))!.State));
+            context.Outcome = JobOutcome.Done(JsonText.From((await Client.GetJobAsync(context.Job.Id, token))!.State));
         };
         await Client.EnqueueAsync("work", 1);
         Assert.Equal(1, await Queue.RunDueJobsAsync());
@@ -80,7 +80,7 @@ public sealed class ClockTests : QueueFixture
             Clock.Advance(TimeSpan.FromMinutes(1));
             return Task.Delay(Timeout.Infinite, token);
         };
-        await Client.EnqueueAsync("work", 1, new NewJob { Timeout = TimeSpan.FromMinutes(1), MaxAttempts = 1 });
+        await Client.EnqueueAsync("work", 1, new() { Timeout = TimeSpan.FromMinutes(1), MaxAttempts = 1 });
         Assert.Equal(1, await Queue.RunDueJobsAsync());
         Assert.Equal([JobState.Dead], States);
     }
@@ -135,7 +135,7 @@ public sealed class ClockTests : QueueFixture
         var wait = TimeSpan.FromMilliseconds(50);
         Assert.Empty(await Client.Leases.LeaseAsync(new LeaseRequest(["work"]) { Wait = wait }));
         EnqueuedJob job = await Client.EnqueueAsync("work", 1);
-        Assert.Equal(JobState.Ready, (await Client.GetJobAsync(job.Id, wait))!.State);
+        Assert.Equal(JobState.Ready, (await Client.WaitForJobAsync(job.Id, wait))!.State);
         await Task.WhenAll(Enumerable.Range(0, 200).Select(number => Client.EnqueueAsync("work", number)));
         Assert.All(Queue.Jobs, each => Assert.Equal(Start, each.CreatedAt));
     }
@@ -143,7 +143,7 @@ public sealed class ClockTests : QueueFixture
     [Fact]
     public async Task AWaitingRequestSeesTheClockAdvance()
     {
-        await Client.EnqueueAsync("work", 1, new NewJob { Delay = TimeSpan.FromDays(1) });
+        await Client.EnqueueAsync("work", 1, new() { Delay = TimeSpan.FromDays(1) });
         Task<IReadOnlyList<JobInfo>> waiting = Client.Leases.LeaseAsync(
             new LeaseRequest(["work"]) { Wait = TimeSpan.FromMinutes(1) }
         );

@@ -24,7 +24,7 @@ public sealed class DeclaredUniquenessTests : QueueFixture
     public async Task EveryPathCreatesTheJobThatALaterEnqueueFinds()
     {
         await Client.Administration.PauseQueueAsync("scans");
-        await Client.EnqueueAsync(new Scan(1), new NewJob { MaxAttempts = 2 });
+        await Client.EnqueueAsync(new Scan(1), new() { MaxAttempts = 2 });
         await Client.EnqueueManyAsync([new Scan(2), new Scan(2)]);
         await Client.EnqueueAsync(NewJob.Of(new Scan(1)) with { Payload = JsonText.From(new Scan(3)) });
         await Client.PutScheduleAsync("daily", NewSchedule.Of(new Scan(4)) with { Cron = "@daily" });
@@ -69,7 +69,7 @@ public sealed class DeclaredUniquenessTests : QueueFixture
     [Fact]
     public async Task AnOutboxRowHasTheSettingsAndAStableKey()
     {
-        JsonNode row = JsonNode.Parse(await new JobOutbox(Client).ToTextAsync("scans", new Scan(1), new NewJob()))!;
+        JsonNode row = JsonNode.Parse(await new JobOutbox(Client).ToTextAsync("scans", new Scan(1), new EnqueueOptions()))!;
         Assert.Equal(
             "7 60000 90000 11da1d59d55dce06e88024437aafe9b6",
             $"{row["priority"]} {row["keepMs"]} {row["keepDeadMs"]} {row["unique"]!["key"]}"
@@ -80,7 +80,7 @@ public sealed class DeclaredUniquenessTests : QueueFixture
     public async Task DerivedTypesAndExplicitOptionsTakePrecedence()
     {
         await Client.EnqueueAsync(new Scan(1));
-        await Client.EnqueueAsync(new Scan(1), new NewJob { Unique = new("own"), Priority = 2 });
+        await Client.EnqueueAsync(new Scan(1), new() { Unique = new("own"), Priority = 2 });
         await Client.EnqueueAsync(NewJob.Of(new Scan(1)) with { Unique = new("other") });
         await Client.EnqueueAsync(new DeepScan(1));
         Assert.True((await Client.EnqueueAsync<Scan>(new DeepScan(1))).Duplicate);

@@ -33,7 +33,7 @@ public sealed class DependencyTests : IDisposable
     {
         public Task HandleAsync(Binding job, JobContext context, CancellationToken cancellationToken)
         {
-            context.Then("wholes", new Whole("bound"), new NewJob { DependsOn = [job.After ?? context.Job.Id] });
+            context.Then("wholes", new Whole("bound"), new() { DependsOn = [job.After ?? context.Job.Id] });
             context.Outcome = JobOutcome.Done(JsonText.From(7));
             return Task.CompletedTask;
         }
@@ -58,7 +58,7 @@ public sealed class DependencyTests : IDisposable
     [InlineData("wholes")]
     public async Task TheLastJobOfABatchRunsAfterTheOthersAndReceivesTheirResults(string queue)
     {
-        EnqueuedJob whole = await Queue.Client.BatchAsync(
+        EnqueuedJob whole = await Queue.Client.EnqueueWithContinuationAsync(
             "parts",
             [NewJob.Of(new Part(3)), NewJob.Of(new Part(4))],
             Last with
@@ -76,9 +76,13 @@ public sealed class DependencyTests : IDisposable
     [Fact]
     public async Task AJobDiesWithItsDependencyUnlessConfiguredToRun()
     {
-        EnqueuedJob dead = await Queue.Client.BatchAsync("parts", [NewJob.Of(new Part(3)), NewJob.Of(new Part(-1))], Last);
-        await Queue.Client.EnqueueAsync("wholes", new Whole("after a dead one"), new NewJob { DependsOn = [dead.Id] });
-        await Queue.Client.BatchAsync(
+        EnqueuedJob dead = await Queue.Client.EnqueueWithContinuationAsync(
+            "parts",
+            [NewJob.Of(new Part(3)), NewJob.Of(new Part(-1))],
+            Last
+        );
+        await Queue.Client.EnqueueAsync("wholes", new Whole("after a dead one"), new() { DependsOn = [dead.Id] });
+        await Queue.Client.EnqueueWithContinuationAsync(
             "parts",
             [NewJob.Of(new Part(3)), NewJob.Of(new Part(-1))],
             Last with

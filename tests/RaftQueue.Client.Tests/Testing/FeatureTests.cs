@@ -78,7 +78,7 @@ public sealed class FeatureTests : QueueFixture
     [Fact]
     public async Task AFlowResumesWhenItsFailedStepIsRetried()
     {
-        await Client.BatchAsync("work", [NewJob.Of(1), NewJob.Of(-1) with { MaxAttempts = 1 }], NewJob.Of(3));
+        await Client.EnqueueWithContinuationAsync("work", [NewJob.Of(1), NewJob.Of(-1) with { MaxAttempts = 1 }], NewJob.Of(3));
         Assert.Equal(2, await Queue.RunDueJobsAsync());
         Assert.Equal([JobState.Succeeded, JobState.Dead, JobState.Dead], States);
         Handle = (_, _, _) => Task.CompletedTask;
@@ -100,7 +100,7 @@ public sealed class FeatureTests : QueueFixture
     public async Task ADeadLetterQueueKeepsItsJobsUntilTheyAreMovedBack()
     {
         await Client.Administration.PutQueueAsync("work", new QueueSettings { DeadLetterQueue = "failed" });
-        await Client.EnqueueAsync("work", -1, new NewJob { MaxAttempts = 1 });
+        await Client.EnqueueAsync("work", -1, new() { MaxAttempts = 1 });
         Assert.Equal(1, await Queue.RunDueJobsAsync());
         Assert.Equal([-1], Queue.Payloads<int>("failed"));
         Handle = (_, _, _) => Task.CompletedTask;

@@ -14,7 +14,7 @@ public sealed class FollowUpTests
 
         public Task HandleAsync(Order job, JobContext context, CancellationToken cancellationToken)
         {
-            NewJob Options(string queue) =>
+            EnqueueOptions Options(string queue) =>
                 new() { Delay = TimeSpan.FromDays(1), DependsOn = job.Rejected == queue ? ["unknown"] : null };
             context.Then("parcels", "ship", Options("parcels"));
             context.ThenIfDead("apologies", "sorry", Options("apologies"));
@@ -130,7 +130,7 @@ public sealed class FollowUpTests
             .AddTestQueue()
             .BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();
-        await queue.Client.EnqueueAsync("orders", order, new NewJob { MaxAttempts = maxAttempts });
+        await queue.Client.EnqueueAsync("orders", order, new() { MaxAttempts = maxAttempts });
         Assert.Equal(1, await queue.RunDueJobsAsync());
         return (queue.Jobs[0], string.Join(' ', queue.Jobs.Skip(1).Select(job => job.Queue)));
     }

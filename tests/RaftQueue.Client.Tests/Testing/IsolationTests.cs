@@ -51,7 +51,7 @@ public sealed class IsolationTests
         ServiceProvider services = new ServiceCollection().AddTestQueue().BuildServiceProvider();
         RaftQueueClient client = services.GetRequiredService<RaftQueueClient>();
         EnqueuedJob job = await client.EnqueueAsync("work", 1);
-        Task waiting = client.GetJobAsync(job.Id, TimeSpan.FromSeconds(60));
+        Task waiting = client.WaitForJobAsync(job.Id, TimeSpan.FromSeconds(60));
         await client.Administration.GetQueuesAsync();
         await services.DisposeAsync();
         await Assert.ThrowsAsync<ObjectDisposedException>(() => waiting);
@@ -66,7 +66,7 @@ public sealed class IsolationTests
             .AddTestQueue()
             .BuildServiceProvider();
         RaftQueueClient client = services.GetRequiredService<RaftQueueClient>();
-        await client.EnqueueAsync("work", number, new NewJob { Unique = new UniqueOptions("same") });
+        await client.EnqueueAsync("work", number, new() { Unique = new UniqueOptions("same") });
         Assert.Equal(
             number,
             Assert.Single(await client.Administration.ListJobsAsync(new JobFilter()).ToListAsync()).Payload?.To<int>()

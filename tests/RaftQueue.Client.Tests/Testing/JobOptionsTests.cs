@@ -44,14 +44,14 @@ public sealed class JobOptionsTests : QueueFixture
     {
         string first = (await Client.EnqueueAsync(Ada)).Id;
         await Client.EnqueueAsync<object>(Ada, CancellationToken.None);
-        await Client.EnqueueAsync(Ada, new NewJob { Priority = 1 });
+        await Client.EnqueueAsync(Ada, new() { Priority = 1 });
         await Client.EnqueueAsync("mail", Ada);
-        await Client.EnqueueAsync("mail", Ada, MailInfo);
+        await Client.EnqueueAsync("mail", NewJob.Of(Ada, MailInfo));
         await Client.EnqueueAsync(NewJob.Of(Ada));
         await Client.EnqueueBatchAsync("mail", [NewJob.Of(Ada, MailInfo)]);
-        await Client.BatchAsync("work", [NewJob.Of(1)], continuation: NewJob.Of(Ada));
+        await Client.EnqueueWithContinuationAsync("work", [NewJob.Of(1)], continuation: NewJob.Of(Ada));
         await Client.ContinueWithAsync(first, Ada);
-        await Client.ContinueWithAsync(first, "mail", Ada);
+        await Client.ContinueWithAsync(first, Ada, new() { Queue = "mail" });
         await Client.PutScheduleAsync("daily", NewSchedule.Of(Ada) with { Cron = "@daily" });
         await Client.Administration.RunScheduleAsync("daily");
         Handle = (number, context, _) =>
@@ -83,10 +83,10 @@ public sealed class JobOptionsTests : QueueFixture
     public async Task ExplicitOptionsWinAndDerivedTypesInherit()
     {
         var retry = new RetryOptions { Base = TimeSpan.FromSeconds(2) };
-        await Client.EnqueueAsync("other", Ada, new NewJob { MaxAttempts = 4, Retry = retry });
+        await Client.EnqueueAsync("other", Ada, new() { MaxAttempts = 4, Retry = retry });
         await Client.EnqueueAsync(
             Ada,
-            new NewJob
+            new()
             {
                 Queue = "third",
                 Timeout = TimeSpan.FromSeconds(8),
@@ -101,7 +101,7 @@ public sealed class JobOptionsTests : QueueFixture
     public async Task TheDefaultMaximumDoesNotShortenADeclaredDelay()
     {
         await Client.EnqueueAsync(new Digest());
-        await Client.EnqueueAsync(new SlowDigest(), new NewJob { Priority = 1 });
+        await Client.EnqueueAsync(new SlowDigest(), new() { Priority = 1 });
         await Client.EnqueueAsync(new CappedDigest());
         List<int> halfHours = [];
         foreach (JobInfo job in await Client.Leases.LeaseAsync(new LeaseRequest(["mail"]) { MaxJobs = 3 }))
@@ -125,8 +125,8 @@ public sealed class JobOptionsTests : QueueFixture
         string id = (await Client.EnqueueAsync("texts", "a")).Id;
         await Client.EnqueueAsync("texts", NewJob.Of("b"));
         await Client.EnqueueAsync("texts", NewJob.Of("c"), CancellationToken.None);
-        await Client.ContinueWithAsync(id, "texts", "d");
-        await Client.ContinueWithAsync(id, "texts", NewJob.Of("e"));
+        await Client.ContinueWithAsync(id, "d", new() { Queue = "texts" });
+        await Client.ContinueWithAsync(id, NewJob.Of("e") with { Queue = "texts" });
         Handle = (_, context, _) =>
         {
             context.Then("texts", "f");

@@ -28,11 +28,13 @@ public sealed class ManyJobsTests : QueueFixture
         Mail[] mails = [new Mail(1), new UrgentMail(2)];
         await Client.Administration.PutQueueAsync("urgent", new QueueSettings { MaxJobs = 1 });
         await Client.EnqueueAsync(new UrgentMail(0));
-        var error = await Assert.ThrowsAsync<RaftQueueException>(() => Client.EnqueueManyAsync(mails, idempotencyKey: "k"));
+        var error = await Assert.ThrowsAsync<RaftQueueException>(() =>
+            Client.EnqueueManyAsync(mails, new() { IdempotencyKey = "k" })
+        );
         Assert.True(error.IsOutcomeUnknown);
         Assert.Contains("Only 1 of 2 jobs", error.Message, StringComparison.Ordinal);
         await Client.Administration.PutQueueAsync("urgent", new QueueSettings());
-        await Client.EnqueueManyAsync(mails, idempotencyKey: "k");
+        await Client.EnqueueManyAsync(mails, new() { IdempotencyKey = "k" });
         Assert.Equal(3, Queue.Jobs.Count);
     }
 
@@ -62,7 +64,7 @@ public sealed class ManyJobsTests : QueueFixture
     public async Task AListThatIsClearlyOnePayloadIsAccepted()
     {
         List<Mail> mails = [new(1), new(2)];
-        await Client.EnqueueAsync("mail", mails, new NewJob { Type = "digest" });
+        await Client.EnqueueAsync("mail", mails, new() { Type = "digest" });
         await Client.EnqueueAsync("mail", mails.ConvertAll(mail => mail.Number));
         await Client.EnqueueAsync("mail", mails.ToDictionary(mail => mail.Number));
         await Client.EnqueueManyAsync("mail", mails.Chunk(2));

@@ -43,7 +43,7 @@ public sealed class PermanentFailureTests : QueueFixture
     public async Task AMovedJobHasFailedOnlyIfItDied(bool dies)
     {
         await Client.Administration.PutQueueAsync("work", new QueueSettings { DeadLetterQueue = "failed" });
-        EnqueuedJob enqueued = await Client.EnqueueAsync("work", -1, new NewJob { MaxAttempts = dies ? 1 : 2 });
+        EnqueuedJob enqueued = await Client.EnqueueAsync("work", -1, new() { MaxAttempts = dies ? 1 : 2 });
         await Queue.RunDueJobsAsync();
         if (!dies)
             await Client.Administration.ChangeJobsAsync(

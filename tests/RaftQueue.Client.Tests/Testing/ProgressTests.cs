@@ -10,7 +10,7 @@ public sealed class ProgressTests
     {
         public async Task HandleAsync(string job, JobContext context, CancellationToken cancellationToken)
         {
-            context.ThenIfDead("apologies", context.Attempt, new NewJob { Delay = TimeSpan.FromDays(1) });
+            context.ThenIfDead("apologies", context.Attempt, new() { Delay = TimeSpan.FromDays(1) });
             await context.StepAsync($"step {Math.Min(context.Attempt, 2)}", () => Task.FromResult(0));
             context.Cursor("row", 0).Advance(context.Attempt < 3 ? 0 : 1);
             context.Outcome = JobOutcome.Failed("database down", TimeSpan.Zero);
@@ -25,7 +25,7 @@ public sealed class ProgressTests
             .AddTestQueue()
             .BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();
-        await queue.Client.EnqueueAsync("imports", "rows.csv", new NewJob { MaxAttempts = 2 });
+        await queue.Client.EnqueueAsync("imports", "rows.csv", new() { MaxAttempts = 2 });
 
         Assert.Equal(4, await queue.RunDueJobsAsync());
 

@@ -168,7 +168,7 @@ public sealed class RegistrationTests
     {
         public async Task HandleAsync(Report job, JobContext context, CancellationToken cancellationToken)
         {
-            var later = new NewJob { Delay = TimeSpan.FromHours(1) };
+            var later = new EnqueueOptions { Delay = TimeSpan.FromHours(1) };
             await context.Client.EnqueueAsync("direct", job, later, cancellationToken);
         }
     }

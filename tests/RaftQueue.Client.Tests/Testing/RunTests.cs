@@ -26,7 +26,7 @@ public sealed class RunTests : QueueFixture
     [Fact]
     public async Task AnEndlessChainOfJobsFailsTheTest()
     {
-        Handle = (number, _, token) => number < 100 ? Client.EnqueueAsync("work", number + 1, null, token) : Task.CompletedTask;
+        Handle = (number, _, token) => number < 100 ? Client.EnqueueAsync("work", number + 1, token) : Task.CompletedTask;
         Queue.MaxRuns = 5;
         await Client.EnqueueAsync("work", 96);
         Assert.Equal(5, await Queue.RunDueJobsAsync());

@@ -14,7 +14,7 @@ public sealed class TestQueueTests
     public sealed class WelcomeHandler(RaftQueueClient queue) : IJobHandler<Welcome>
     {
         public Task HandleAsync(Welcome job, JobContext context, CancellationToken cancellationToken) =>
-            queue.EnqueueAsync("mail", new Reminder(job.Name), new NewJob { Delay = TimeSpan.FromDays(7) }, cancellationToken);
+            queue.EnqueueAsync("mail", new Reminder(job.Name), new() { Delay = TimeSpan.FromDays(7) }, cancellationToken);
     }
 
     public sealed class ReminderHandler : IJobHandler<Reminder>
@@ -35,7 +35,7 @@ public sealed class TestQueueTests
         public async Task HandleAsync(Export job, JobContext context, CancellationToken cancellationToken)
         {
             context.Progress = JsonText.From(50);
-            JobInfo? seen = await queue.Client.GetJobAsync(context.Job.Id, cancellationToken: cancellationToken);
+            JobInfo? seen = await queue.Client.GetJobAsync(context.Job.Id, cancellationToken);
             context.Outcome = JobOutcome.Done(seen!.Progress);
         }
     }
@@ -252,7 +252,7 @@ public sealed class TestQueueTests
             .AddTestQueue()
             .BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();
-        await queue.Client.EnqueueAsync("reports", new Report(2026), new NewJob { Type = "report" });
+        await queue.Client.EnqueueAsync("reports", new Report(2026), new() { Type = "report" });
         await queue.Client.EnqueueAsync("reports", new Report(2027));
         Assert.Equal(2, await queue.RunDueJobsAsync());
     }
@@ -263,7 +263,7 @@ public sealed class TestQueueTests
     {
         public Task HandleAsync(Order job, JobContext context, CancellationToken cancellationToken)
         {
-            context.Then("parcels", new Report(job.Id), new NewJob { Delay = TimeSpan.FromDays(context.Attempt) });
+            context.Then("parcels", new Report(job.Id), new() { Delay = TimeSpan.FromDays(context.Attempt) });
             if (context.Attempt == 1)
                 throw new InvalidOperationException("the bank is closed");
             if (context.Attempt == 2)

@@ -153,7 +153,11 @@ public sealed class ValueTests : ResumingFixture
             .BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();
         NewJob job = NewJob.Of(new Customer("Ada"));
-        await queue.Client.BatchAsync("work", [job, job with { Payload = JsonText.Parse("""{"first_name":"Bo"}""") }], job);
+        await queue.Client.EnqueueWithContinuationAsync(
+            "work",
+            [job, job with { Payload = JsonText.Parse("""{"first_name":"Bo"}""") }],
+            job
+        );
         await queue.RunDueJobsAsync();
         Assert.Equal(["Ada", "Bo", "Ada"], recorder.Payloads.Select(customer => customer.FirstName));
         ScheduleInfo schedule = await queue.Client.PutScheduleAsync("daily", new("work") { Cron = "0 5 * * *", Job = job });

@@ -26,7 +26,10 @@ internal static class ClientBenchmark
                     CallRate.WarmUpRounds,
                     Rounds,
                     () => MeasureAsync(callers, () => client.EnqueueAsync("bench-shared", Job)),
-                    () => MeasureAsync(callers, () => client.EnqueueAsync("bench-alone", Job, Guid.NewGuid().ToString("N")))
+                    () =>
+                        MeasureAsync(callers, () =>
+                            client.EnqueueAsync("bench-alone", Job, new() { IdempotencyKey = Guid.NewGuid().ToString("N") })
+                        )
                 )
                 .ConfigureAwait(false);
             Console.WriteLine(

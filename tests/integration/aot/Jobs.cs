@@ -46,7 +46,7 @@ internal sealed class ResizeHandler : IJobHandler<Resize>
     public async Task HandleAsync(Resize job, JobContext context, CancellationToken cancellationToken)
     {
         context.Progress = JsonText.From(50, AppJson.Default.Int32);
-        while ((await context.Client.GetJobAsync(context.Job.Id, cancellationToken: cancellationToken))?.Progress?.Text != "50")
+        while ((await context.Client.GetJobAsync(context.Job.Id, cancellationToken))?.Progress?.Text != "50")
             await Task.Delay(50, cancellationToken);
         context.Cursor("percent", 0).Advance(50);
         Thumbnail thumbnail = await context.StepAsync("resize", () =>

@@ -15,12 +15,12 @@ using IHost host = builder.Build();
 await host.StartAsync();
 
 RaftQueueClient queue = host.Services.GetRequiredService<RaftQueueClient>();
-EnqueuedJob crop = await queue.EnqueueAsync<Resize>(new Crop("a.png", 64), new NewJob { Keep = TimeSpan.FromHours(1) });
+EnqueuedJob crop = await queue.EnqueueAsync<Resize>(new Crop("a.png", 64), new() { Keep = TimeSpan.FromHours(1) });
 await queue.ContinueWithAsync(crop.Id, new Notify("continued"));
 JobInfo job;
 do
 {
-    job = (await queue.GetJobAsync(crop.Id, wait: TimeSpan.FromSeconds(30)))!;
+    job = (await queue.WaitForJobAsync(crop.Id, TimeSpan.FromSeconds(30)))!;
 } while (!job.IsFinished);
 Console.WriteLine(
     $"{job.State}: {job.Queue} {job.Type} {job.MaxAttempts} {job.Limits[0]} {job.Result?.To(AppJson.Default.Thumbnail)?.File}"

@@ -13,7 +13,7 @@ WebApplication app = builder.Build();
 app.MapPost("/work", async (bool? isLong, RaftQueueClient queue) =>
 {
     var work = new Work(isLong ?? false);
-    EnqueuedJob job = await queue.EnqueueAsync("work", work, new NewJob { MaxAttempts = 1 });
+    EnqueuedJob job = await queue.EnqueueAsync("work", work, new() { MaxAttempts = 1 });
     return $"{job.Id}\n";
 });
 app.MapGet("/slow", async (CancellationToken aborted) =>

@@ -34,7 +34,7 @@ internal sealed class Measurement(DbDataSource database, RaftQueueClient client)
         long start = Stopwatch.GetTimestamp();
         List<NewJob> jobs = await TakeAsync();
         foreach (NewJob[] batch in jobs.Chunk(Step))
-            await client.EnqueueBatchAsync("plain", batch);
+            await client.EnqueueManyAsync("plain", batch);
         TimeSpan plain = Stopwatch.GetElapsedTime(start);
 
         await FillAsync(rows);

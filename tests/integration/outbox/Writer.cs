@@ -106,7 +106,7 @@ internal sealed class Writer(DbDataSource database, string? entityFramework, Raf
         await using var db = new ShopContext(entityFramework!);
         await using var transaction = commits ? null : await db.Database.BeginTransactionAsync();
         db.Add(new StoredOrder { Number = number, Queue = queue });
-        await _outbox.EnqueueAsync(db, queue, new Order(number), new NewJob { Priority = queue == InvalidQueue ? 99 : null });
+        await _outbox.EnqueueAsync(db, queue, new Order(number), new() { Priority = queue == InvalidQueue ? 99 : null });
         await db.SaveChangesAsync();
         if (transaction is not null)
             await transaction.RollbackAsync();

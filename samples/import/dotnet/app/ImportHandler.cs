@@ -39,7 +39,7 @@ public sealed class ImportHandler : IJobHandler<ImportFile>
         );
 
         // The external job is created before the email is sent, so that even an immediate answer finds it.
-        var options = new NewJob { Queue = $"{context.Job.Queue}-approvals", Unique = new UniqueOptions(context.Job.Id) };
+        var options = new EnqueueOptions { Queue = $"{context.Job.Queue}-approvals", Unique = new UniqueOptions(context.Job.Id) };
         string approvalId = await context.CreateExternalAsync("approval", TimeSpan.FromDays(7), options);
         await context.StepAsync("notify", () => Console.Out.WriteLineAsync($"step notify\nPlease approve {approvalId}"));
 

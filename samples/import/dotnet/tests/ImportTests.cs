@@ -42,7 +42,7 @@ public sealed class ImportTests : IDisposable
         _clock.Advance(TimeSpan.FromDays(6));
         var filter = new JobFilter { Queue = "imports-approvals", UniqueKey = Import.Id };
         JobInfo approval = await _queue.Client.Administration.ListJobsAsync(filter).SingleAsync();
-        await _queue.Client.CompleteAsync(approval.Id, JsonText.From(new Approval("ada")));
+        await _queue.Client.CompleteAsync(approval.Id, new Approval("ada"));
 
         Assert.Equal(1, await _queue.RunDueJobsAsync());
         Assert.Equal("""{"approved":true,"lines":250,"total":31375,"by":"ada"}""", Import.Result?.Text);

@@ -35,7 +35,7 @@ internal sealed class RaftQueuePeer(RaftQueueClient client, HttpClient http, str
         response.EnsureSuccessStatusCode();
     }
 
-    public Task EnqueueBatchAsync(int jobs) => client.EnqueueBatchAsync(queue, [.. Enumerable.Repeat(Job, jobs)]);
+    public Task EnqueueBatchAsync(int jobs) => client.EnqueueManyAsync(queue, [.. Enumerable.Repeat(Job, jobs)]);
 
     public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs)
     {

@@ -85,7 +85,7 @@ internal sealed class Interpreter(HandlerProgram program, JobContext context)
                     : await context.WaitForJobsAsync(name, await ListChildrenAsync(label));
                 return children.Select(child => child.Result);
             case "external":
-                var options = new NewJob { Unique = operation.Key is null ? null : new UniqueOptions(operation.Key) };
+                var options = new EnqueueOptions { Unique = operation.Key is null ? null : new UniqueOptions(operation.Key) };
                 TimeSpan? timeout = operation.TimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms) : null;
                 string id = _eventIds[name] = await context.CreateExternalAsync(name, timeout, options, operation.Shared);
                 await context.StepAsync(name + "-send", () => Driver.AskAsync(context, name, id));

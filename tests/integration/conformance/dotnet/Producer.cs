@@ -29,7 +29,7 @@ internal static class Producer
         };
         try
         {
-            EnqueuedJob enqueued = await client.EnqueueAsync(call.Queue, job, call.IdempotencyKey);
+            EnqueuedJob enqueued = await client.EnqueueAsync(call.Queue, job, new() { IdempotencyKey = call.IdempotencyKey });
             Events.Print(new Result(call.Name, "enqueued", enqueued.Id, Code: null));
         }
         catch (RaftQueueException exception)

@@ -53,8 +53,8 @@ public sealed partial class JobContext
 
     /// <summary>
     /// Returns the results of the job's dependencies in the order of <see cref="NewJob.DependsOn"/>. The result is null for a
-    /// dependency that failed or has no result, so read numbers as <c>int?</c>. <see cref="JobInfo.Dependencies"/> has the state of
-    /// each.
+    /// dependency that failed or has no result, so read numbers as <c>int?</c>. <see cref="JobInfo.Dependencies"/> has the state
+    /// of each.
     /// </summary>
     /// <exception cref="JsonException">
     /// A result is not compatible with the type, or is missing and the type is not nullable.

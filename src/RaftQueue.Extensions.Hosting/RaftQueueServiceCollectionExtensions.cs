@@ -34,10 +34,10 @@ public static class RaftQueueServiceCollectionExtensions
     /// <param name="queue">The queue name. The default is the queue that <typeparamref name="TJob"/> declares.</param>
     /// <param name="configure">Customizes the queue's worker: <c>worker => worker with { Concurrency = 50 }</c>.</param>
     /// <param name="types">
-    /// The <see cref="JobInfo.Type"/> values that the handler accepts. The default is the name of <typeparamref name="TJob"/> (see
-    /// <see cref="JobTypes.NameOf"/>) and of the derived types that it lists with <c>[JsonDerivedType]</c>. If the type has no
-    /// name, like <c>string</c> or <c>JsonElement</c>, a queue's only handler accepts all types. A job without a type goes to the
-    /// queue's only handler. If two handlers of a queue claim the same type, the host fails to start with an
+    /// The <see cref="JobInfo.Type"/> values that the handler accepts. The default is the name of <typeparamref name="TJob"/>
+    /// (see <see cref="JobTypes.NameOf"/>) and of the derived types that it lists with <c>[JsonDerivedType]</c>. If the type has
+    /// no name, like <c>string</c> or <c>JsonElement</c>, a queue's only handler accepts all types. A job without a type goes to
+    /// the queue's only handler. If two handlers of a queue claim the same type, the host fails to start with an
     /// <see cref="InvalidOperationException"/>.
     /// </param>
     /// <param name="clientName">The name of the keyed client that leases the jobs, or null for the default client.</param>

@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using RaftQueue.Client.Workers;
 using RaftQueue.Extensions.Hosting;
 using RaftQueue.Hangfire;
 
@@ -18,7 +19,7 @@ public static class RaftQueueHangfireServerExtensions
     /// <param name="lease">
     /// How long a job stays leased if its server crashes, from 100 ms to 12 hours. The default is the queue's setting.
     /// </param>
-    /// <param name="maxPrefetch">See <see cref="RaftQueue.Client.Workers.WorkerOptions.MaxPrefetch"/>. 0 turns prefetching off.</param>
+    /// <param name="maxPrefetch">See <see cref="WorkerOptions.MaxPrefetch"/>. 0 turns prefetching off.</param>
     public static IServiceCollection AddRaftQueueHangfireServer(
         this IServiceCollection services,
         TimeSpan? lease = null,
@@ -29,7 +30,7 @@ public static class RaftQueueHangfireServerExtensions
     /// <param name="lease">
     /// How long a job stays leased if its server crashes, from 100 ms to 12 hours. The default is the queue's setting.
     /// </param>
-    /// <param name="maxPrefetch">See <see cref="RaftQueue.Client.Workers.WorkerOptions.MaxPrefetch"/>. 0 turns prefetching off.</param>
+    /// <param name="maxPrefetch">See <see cref="WorkerOptions.MaxPrefetch"/>. 0 turns prefetching off.</param>
     public static IServiceCollection AddRaftQueueHangfireServer(
         this IServiceCollection services,
         Action<BackgroundJobServerOptions> configure,
@@ -42,7 +43,7 @@ public static class RaftQueueHangfireServerExtensions
     /// <param name="lease">
     /// How long a job stays leased if its server crashes, from 100 ms to 12 hours. The default is the queue's setting.
     /// </param>
-    /// <param name="maxPrefetch">See <see cref="RaftQueue.Client.Workers.WorkerOptions.MaxPrefetch"/>. 0 turns prefetching off.</param>
+    /// <param name="maxPrefetch">See <see cref="WorkerOptions.MaxPrefetch"/>. 0 turns prefetching off.</param>
     public static IServiceCollection AddRaftQueueHangfireServer(
         this IServiceCollection services,
         Action<IServiceProvider, BackgroundJobServerOptions> configure,

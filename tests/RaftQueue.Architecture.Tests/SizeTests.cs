@@ -17,7 +17,7 @@ public sealed class SizeTests
     {
         ["RaftQueue.Checkers.Model.JobModel"] = 4603,
         ["RaftQueue.Checkers.Tests.CheckerTests"] = 731,
-        ["RaftQueue.Client.RaftQueueClient"] = 1669,
+        ["RaftQueue.Client.RaftQueueClient"] = 1000,
         ["RaftQueue.Consensus.RaftNode"] = 726,
         ["RaftQueue.Jobs.Enqueues"] = 643,
         ["RaftQueue.Jobs.JobStore"] = 1436,

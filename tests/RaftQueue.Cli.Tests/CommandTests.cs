@@ -444,20 +444,12 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
             (await cluster.JsonAsync("jobs", "flaky", "--newest", "--limit", "1")).GetProperty("payload").GetRawText()
         );
         List<string> payloads = [];
-        await foreach (
-            JobInfo listed in client.Administration.ListJobsAsync(
-                new JobFilter { Queue = "flaky", Retrying = false },
-                new() { NewestFirst = true }
-            )
-        )
+        var flaky = new JobFilter { Queue = "flaky" };
+        JobFilter notRetrying = flaky with { Retrying = false };
+        await foreach (JobInfo listed in client.Administration.ListJobsAsync(notRetrying, new() { NewestFirst = true }))
             payloads.Add(listed.Payload!.Value.Text);
         Assert.Equal(["4", "3", "2"], payloads);
-        await foreach (
-            JobInfo listed in client.Administration.ListJobsAsync(
-                new JobFilter { Queue = "flaky" },
-                new() { IncludeContent = false }
-            )
-        )
+        await foreach (JobInfo listed in client.Administration.ListJobsAsync(flaky, new() { IncludeContent = false }))
             Assert.Equal((null, "flaky"), (listed.Payload?.Text, listed.Queue));
         Assert.Equal("0 jobs", (await cluster.CommandAsync("jobs", "cancel", "flaky", "--payload-contains", "absent")).Ok());
         Assert.Equal("0 jobs", (await cluster.CommandAsync("jobs", "cancel", "flaky", "--error-contains", "absent")).Ok());

@@ -24,8 +24,8 @@ public abstract record JobSettings
 
     /// <summary>
     /// Up to 8 named limits, such as <c>stripe</c> or <c>customer:42</c>. The job starts when each of them has a free permit.
-    /// Limits are configured with <see cref="RaftQueueAdministrationClient.PutLimitAsync"/>, and a name that is not configured has no effect.
-    /// In a queue's defaults, they apply at lease time to all jobs of the queue, in addition to each job's own.
+    /// Limits are configured with <see cref="RaftQueueAdministrationClient.PutLimitAsync"/>, and a name that is not configured
+    /// has no effect. In a queue's defaults, they apply at lease time to all jobs of the queue, in addition to each job's own.
     /// </summary>
     public IReadOnlyList<string>? Limits { get; init; }
 

@@ -20,6 +20,8 @@ public sealed record Extend(string Token, [property: JsonPropertyName("leaseMs")
     /// </summary>
     public long? ResumeSequence { get; init; }
 
-    /// <summary>Whether <c>ResumeState</c> contains new work. It resets <see cref="JobInfo.Failures"/>, up to 1,000 times.</summary>
+    /// <summary>
+    /// Whether <c>ResumeState</c> contains new work. It resets <see cref="JobInfo.Failures"/>, up to 1,000 times.
+    /// </summary>
     public bool? Progressed { get; init; }
 }

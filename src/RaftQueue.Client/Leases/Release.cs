@@ -5,6 +5,7 @@ namespace RaftQueue.Client.Leases;
 /// <summary>Returns a leased job to its queue without counting the attempt.</summary>
 public sealed record Release(string Token)
 {
+    /// <summary>How long the job waits before it can be leased again, or null for no delay.</summary>
     [JsonPropertyName("delayMs")]
     public TimeSpan? Delay { get; init; }
 
@@ -31,8 +32,8 @@ public sealed record Release(string Token)
 
     /// <summary>
     /// Blocks the job until these jobs have finished. Each is either <c>#name</c>, for the <see cref="NewJob.Ref"/> of a job in
-    /// <see cref="Then"/>, or the id of an external job. They are appended to <see cref="JobInfo.Dependencies"/>. The job keeps its
-    /// group slot and its unique key while it waits.
+    /// <see cref="Then"/>, or the id of an external job. They are appended to <see cref="JobInfo.Dependencies"/>. The job keeps
+    /// its group slot and its unique key while it waits.
     /// </summary>
     public IReadOnlyList<string>? DependsOn { get; init; }
 

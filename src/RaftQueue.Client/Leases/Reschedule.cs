@@ -7,14 +7,17 @@ namespace RaftQueue.Client.Leases;
 /// </summary>
 public sealed record Reschedule(string Token)
 {
+    /// <summary>How long from now the next run is due.</summary>
     [JsonPropertyName("delayMs")]
     public TimeSpan? Delay { get; init; }
 
+    /// <summary>When the next run is due.</summary>
     public DateTimeOffset? RunAt { get; init; }
 
     /// <summary>The payload of the next run. Both null and the JSON value <c>null</c> keep the current payload.</summary>
     public JsonText? Payload { get; init; }
 
+    /// <summary>The priority of the next run, or null to keep the current one.</summary>
     public int? Priority { get; init; }
 
     /// <inheritdoc cref="Ack.Then"/>

@@ -120,7 +120,8 @@ public sealed partial class RelayTests(TokenCluster cluster) : IClassFixture<Tok
         }
 
         string[] missed = await FinishAsync("gap", 10);
-        await _client.Administration.CheckpointClusterAsync(); // After a restart, the nodes have only the events that follow this checkpoint.
+        // After a restart, the nodes have only the events that follow this checkpoint.
+        await _client.Administration.CheckpointClusterAsync();
         await cluster.StopAsync();
         await cluster.StartAsync();
         using Relay next = Start("gap", "--queue", "gap", "--payload");

@@ -8,6 +8,7 @@ public sealed record OperationInfo
     /// <summary>The number of jobs that have matched so far.</summary>
     public long Matched { get; init; }
 
+    /// <summary>The number of jobs that have been changed so far.</summary>
     public long Changed { get; init; }
 
     /// <summary>The number of jobs that were left unchanged because another job holds their unique key.</summary>

@@ -47,9 +47,12 @@ public sealed record QueueInfo
         init => field = value ?? [];
     } = [];
 
+    /// <summary>The number of jobs enqueued since the queue was created.</summary>
     public long EnqueuedTotal { get; init; }
 
+    /// <summary>The number of successful runs since the queue was created.</summary>
     public long SucceededTotal { get; init; }
 
+    /// <summary>The number of failed attempts since the queue was created.</summary>
     public long FailedTotal { get; init; }
 }

@@ -1,4 +1,4 @@
-using RaftQueue.Client.Workers;
+using RaftQueue.Client;
 
 namespace RaftQueue.Conformance;
 

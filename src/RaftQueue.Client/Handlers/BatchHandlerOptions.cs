@@ -1,4 +1,4 @@
-namespace RaftQueue.Client.Workers;
+namespace RaftQueue.Client;
 
 /// <summary>Determines when a batch handler is called. A worker that stops calls it at once with the jobs that it has.</summary>
 public sealed record BatchHandlerOptions

@@ -8,11 +8,11 @@ public sealed record Export(int Customer);
 public sealed record ExportResult(string File, int Rows);
 
 /// <summary>A new handler is created for each job, so it can depend on scoped services such as a database context.</summary>
-public sealed class ExportHandler(ILogger<ExportHandler> logger) : IJobHandler<Export>
+public sealed class ExportHandler(ILogger<ExportHandler> logger) : IJobHandler<Export, ExportResult>
 {
     private const int Steps = 20;
 
-    public async Task HandleAsync(Export job, JobContext context, CancellationToken cancellationToken)
+    public async Task<ExportResult> HandleAsync(Export job, JobContext context, CancellationToken cancellationToken)
     {
         for (int step = 1; step <= Steps; step++)
         {
@@ -21,6 +21,6 @@ public sealed class ExportHandler(ILogger<ExportHandler> logger) : IJobHandler<E
         }
 
         logger.LogInformation("Exported customer {Customer}, attempt {Attempt}", job.Customer, context.Attempt);
-        context.Outcome = JobOutcome.Done(JsonText.From(new ExportResult($"customer-{job.Customer}.csv", Rows: 1234)));
+        return new ExportResult($"customer-{job.Customer}.csv", Rows: 1234);
     }
 }

@@ -19,7 +19,7 @@ public sealed class OrderHandler(Shop shop) : IJobHandler<Order>
             await context.StepAsync("charge", () => shop.ChargeAsync(job));
 
             await context.SleepAsync("packing", TimeSpan.FromSeconds(2));
-            await context.StepAsync("ship", _ => shop.ShipAsync(job), new StepOptions { Attempts = 5 });
+            await context.StepAsync("ship", () => shop.ShipAsync(job), new() { MaxAttempts = 5 });
         }
         catch (StepException) // Only a final error arrives here. The others are retried.
         {

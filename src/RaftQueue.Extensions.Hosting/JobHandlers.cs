@@ -124,7 +124,7 @@ internal sealed class JobHandlers
     {
         using IDisposable capture = JobLoggerProvider.BeginCapture(running);
         await using AsyncServiceScope scope = services.CreateAsyncScope();
-        var context = new JobContext(running, scope.ServiceProvider, handler.ClientName);
+        var context = new JobContext(running, scope.ServiceProvider);
         int? followUpsBefore = null;
         Func<Task> handle = BuildPipeline(
             services,

@@ -56,7 +56,7 @@ public static class RaftQueueServiceCollectionExtensions
     {
         JobHandlers.Registration registration = Describe<TJob>(queue, configure, types, static (context, cancellationToken) =>
         {
-            TJob job = context.Client.ReadPayload<TJob>(context.Job);
+            TJob job = context.WorkerClient.ReadPayload<TJob>(context.Job);
             return context.Services.GetRequiredService<THandler>().HandleAsync(job, context, cancellationToken);
         });
         return services.AddHandler<THandler>(registration with { ClientName = clientName });
@@ -93,7 +93,7 @@ public static class RaftQueueServiceCollectionExtensions
         object key = new();
         JobHandlers.Registration registration = Describe<TJob>(queue, configure, types, (context, cancellationToken) =>
         {
-            var job = new BatchJob<TJob>(context.Client.ReadPayload<TJob>(context.Job), context, cancellationToken);
+            var job = new BatchJob<TJob>(context.WorkerClient.ReadPayload<TJob>(context.Job), context, cancellationToken);
             return context
                 .Services.GetRequiredKeyedService<JobBatcher<BatchJob<TJob>>>(key)
                 .RunAsync(job, context.RunningJob, cancellationToken);

@@ -121,7 +121,7 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
         }
     }
 
-    private static bool HasType(JobInfo job, Type type) =>
+    internal static bool HasType(JobInfo job, Type type) =>
         job.Type is null || job.Type == JobTypes.NameOf(type) || JobTypes.DerivedTypesOf(type).ContainsKey(job.Type);
 
     // Reads on the thread pool, because the caller's synchronization context is blocked.

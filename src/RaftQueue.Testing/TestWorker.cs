@@ -93,7 +93,7 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
     private async Task<JobOutcome> HandleAsync(JobHandler handler, RunningJob running, CancellationToken cancellationToken)
     {
         _running = running;
-        running.Owner!.HasTestClock = true;
+        ((JobRun)running.Owner!).HasTestClock = true;
         try
         {
             JobOutcome outcome = await handler(running, cancellationToken).ConfigureAwait(false);

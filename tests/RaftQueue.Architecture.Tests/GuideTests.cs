@@ -20,7 +20,7 @@ public sealed class GuideTests
         record Welcome(string To); class WelcomeHandler : Handler<Welcome>;
         record Invoice(decimal Amount); class InvoiceHandler : Handler<Invoice>;
         record Reminder(int Customer); class ReminderHandler : Handler<Reminder>;
-        record Export(int Customer); class ExportHandler : Handler<Export>; record ExportResult(string File);
+        public record Export(int Customer); public record ExportResult(string File);
         abstract class Handler<T> : IJobHandler<T>
         {
             public Task HandleAsync(T job, JobContext context, CancellationToken cancel) => Task.CompletedTask;
@@ -42,7 +42,7 @@ public sealed class GuideTests
         partial class AppJson() : JsonSerializerContext(null)
         {
             public static AppJson Default => new();
-            public System.Text.Json.Serialization.Metadata.JsonTypeInfo<ExportResult> ExportResult => null!;
+            public System.Text.Json.Serialization.Metadata.JsonTypeInfo<int> Int32 => null!;
             public override System.Text.Json.Serialization.Metadata.JsonTypeInfo? GetTypeInfo(Type type) => null;
             protected override JsonSerializerOptions? GeneratedSerializerOptions => null;
         }

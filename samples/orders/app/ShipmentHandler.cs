@@ -2,11 +2,8 @@ using RaftQueue.Client;
 
 namespace Orders;
 
-public sealed class ShipmentHandler : IJobHandler<Order>
+public sealed class ShipmentHandler : IJobHandler<Order, string>
 {
-    public Task HandleAsync(Order job, JobContext context, CancellationToken cancellationToken)
-    {
-        context.Outcome = JobOutcome.Done(JsonText.FromString($"tracking-{job.Id}"));
-        return Task.CompletedTask;
-    }
+    public Task<string> HandleAsync(Order job, JobContext context, CancellationToken cancellationToken) =>
+        Task.FromResult($"tracking-{job.Id}");
 }

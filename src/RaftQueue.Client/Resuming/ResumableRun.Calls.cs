@@ -24,6 +24,12 @@ internal sealed partial class ResumableRun
     public Task<T> CallAsync<T>(Func<Task<T>> start) =>
         TryAbandonCaller() ? new TaskCompletionSource<T>().Task : Scope.Gate.CallAsync(start);
 
+    public void RequireCluster()
+    {
+        if (!HasCluster)
+            throw Reject("Waits and external jobs need a job store. Test this handler with AddTestQueue.");
+    }
+
     public void RequireNoTransaction(string key)
     {
         if (IsInTransaction())

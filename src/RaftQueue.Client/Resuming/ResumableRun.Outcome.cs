@@ -90,10 +90,7 @@ internal sealed partial class ResumableRun
     public void OnListingThrew(Exception exception)
     {
         ThrowIfAborted();
-        string error = _running.IsCancelRequested ? "cancelled" : exception.ToString();
-        _ = End(
-            new JobOutcome.Failure(error, Delay: null, PermanentFailureException.IsPermanent(exception)) { Exception = exception }
-        );
+        _ = End(_running.FailureOf(exception));
     }
 
     /// <summary>Records the handler's end, and waits for its steps, which must not overlap with their repetition.</summary>

@@ -12,7 +12,7 @@ internal sealed partial class ResumableRun
     private static readonly AsyncLocal<RunScope?> CurrentScope = new();
 
     private readonly RunningJob _running;
-    private readonly JobRun _owner;
+    private readonly IRunOwner _owner;
     private readonly RunScope _handlerScope;
     private ResumeDocument? _leased;
     private ResumeDocument? _document;
@@ -22,7 +22,7 @@ internal sealed partial class ResumableRun
     // The sequence number of the state that must be durable before a step's body runs.
     private long _branchSequence;
 
-    public ResumableRun(RunningJob running, JobRun owner)
+    public ResumableRun(RunningJob running, IRunOwner owner)
     {
         (_running, _owner, HandlerToken) = (running, owner, owner.HandlerToken);
         _handlerScope = new RunScope(this, parent: null, key: null) { Token = HandlerToken };
@@ -57,6 +57,8 @@ internal sealed partial class ResumableRun
     public JobInfo Job => _running.Job;
 
     public long ClusterTimeMs => _owner.ClusterTimeMs;
+
+    public bool HasCluster => _owner.HasCluster;
 
     public int FollowUpCount => _running.FollowUpCount;
 
@@ -104,10 +106,10 @@ internal sealed partial class ResumableRun
         return scope;
     }
 
-    public JobCursor<T> Cursor<T>(string name, T initial, JsonTypeInfo<T>? type)
+    public JobCursor<T> Cursor<T>(string name, T initial)
     {
         var loop = new CursorLoop(this, name);
-        type = TypeInfoOf(type, loop.Subject);
+        JsonTypeInfo<T> type = TypeInfoOf<T>(given: null, loop.Subject);
         T value = Document.Cursors.TryGet(name, out JsonText stored) ? Deserialize(stored, type, loop.Subject) : initial;
         return new JobCursor<T>(this, loop, value, Serialize(initial, type, loop.Subject), type);
     }

@@ -15,6 +15,7 @@ internal sealed class RunEvents(ResumableRun run)
 
     public async Task<string> CreateAsync(string name, TimeSpan? timeout, NewJob options, bool isShared)
     {
+        run.RequireCluster();
         if (isShared && options.Unique is null)
             throw run.Reject($"The shared external job \"{name}\" needs a unique key. Set Unique in its options.");
         if (!isShared && options.Unique?.OnConflict == UniqueConflict.Replace)

@@ -14,6 +14,7 @@ internal sealed partial class RunWaits(ResumableRun run)
         DependencyFailureBehavior onFailure
     ) => StartAsync<IReadOnlyList<JobDependency>>(Keys.Wait(name), async call =>
         {
+            run.RequireCluster();
             StoredWait? stored = run.Document.Waits.GetOrDefault(name);
             if (stored is not null && (!isCompared || stored.Digest is null))
                 return await ReadAsync(name, stored, isEvent: false).ConfigureAwait(false);
@@ -42,6 +43,7 @@ internal sealed partial class RunWaits(ResumableRun run)
 
     public Task<JobDependency> WaitForEventAsync(string name, string id) => StartAsync(Keys.Wait(name), async call =>
         {
+            run.RequireCluster();
             if (!run.Document.Waits.TryGet(name, out StoredWait? stored))
             {
                 stored = new StoredWait(run.Job.Dependencies.Count, Count: 1, FollowUps: call.FollowUps);
@@ -70,6 +72,8 @@ internal sealed partial class RunWaits(ResumableRun run)
             if (isNew ? durationMs <= 0 : endMs <= run.ClusterTimeMs)
                 return null;
             await DrainAsync(call).ConfigureAwait(false);
+            if (!run.HasCluster)
+                return null;
             lock (run.Lock)
             {
                 (ResumeDocument document, long nowMs) = (run.Document, run.ClusterTimeMs);

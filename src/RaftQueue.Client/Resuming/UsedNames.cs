@@ -82,7 +82,7 @@ internal sealed class UsedNames(ResumableRun run)
                     + $"finished iteration, and the {duplicate}. Call it before the first read of the cursor's Value, and retry "
                     + "the job. If it is part of the loop, add the position to its name."
                 : $"The {duplicate} in one run. In a loop, add the item's id to the name. A step that is not part of a loop "
-                    + "belongs before the first read of the cursor's Value. To retry a step, set Attempts in its StepOptions."
+                    + "belongs before the first read of the cursor's Value. To retry a step, set MaxAttempts in its StepOptions."
         );
     }
 }

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization.Metadata;
-
 namespace RaftQueue.Client.Workers;
 
 public sealed partial class RunningJob
@@ -9,7 +7,7 @@ public sealed partial class RunningJob
     private TaskCompletionSource<JobOutcome>? _abandoned;
 
     /// <summary>The worker's state for this run, which keeps the lease.</summary>
-    internal JobRun? Owner { get; set; }
+    internal IRunOwner? Owner { get; set; }
 
     /// <summary>Signaled when the worker is stopping.</summary>
     internal CancellationToken Stopping { get; init; }
@@ -37,6 +35,7 @@ public sealed partial class RunningJob
     /// The work. It must not wait or add follow-up jobs. An exception fails the job's attempt, and the retry runs the step again,
     /// unless the error is final: a <see cref="PermanentFailureException"/>, or as <see cref="StepOptions"/> describes.
     /// </param>
+    /// <param name="options">When the step's error is final, such as <c>new() { MaxAttempts = 3 }</c>.</param>
     /// <returns>
     /// The result as every run sees it: serialized and deserialized with <see cref="RaftQueueClientOptions.Json"/>.
     /// </returns>
@@ -47,56 +46,34 @@ public sealed partial class RunningJob
     /// The name was used before in this run, the result cannot be serialized, the job's state would exceed 1 MiB, the stored
     /// result has another type, or a transaction is open. The job fails permanently, even if the handler catches the exception.
     /// </exception>
-    public Task<T> StepAsync<T>(string name, Func<Task<T>> body)
+    public Task<T> StepAsync<T>(string name, Func<Task<T>> body, StepOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(body);
-        return GetOrCreateResumable().StepAsync(name, _ => body(), type: null);
-    }
-
-    /// <summary>Runs a step whose result is serialized with source-generated metadata.</summary>
-    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}})"/>
-    public Task<T> StepAsync<T>(string name, Func<Task<T>> body, JsonTypeInfo<T> jsonTypeInfo)
-    {
-        ArgumentNullException.ThrowIfNull(body);
-        ArgumentNullException.ThrowIfNull(jsonTypeInfo);
-        return GetOrCreateResumable().StepAsync(name, _ => body(), jsonTypeInfo);
+        return StepAsync(name, _ => body(), RequireNoTimeout(name, options));
     }
 
     /// <summary>Runs a step without a result, unless it finished in an earlier run of the job.</summary>
-    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}})" path="/param|/exception"/>
-    public Task StepAsync(string name, Func<Task> body)
+    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}}, StepOptions)" path="/param|/exception"/>
+    public Task StepAsync(string name, Func<Task> body, StepOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(body);
-        return StepAsync(name, _ => body());
+        return StepAsync(name, _ => body(), RequireNoTimeout(name, options));
     }
 
-    /// <summary>Runs a step with options. The body's token is signaled with the handler's, and at the step's timeout.</summary>
-    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}})"/>
+    /// <summary>Runs a step whose body takes a token, which is signaled with the handler's, and at the step's timeout.</summary>
+    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}}, StepOptions)"/>
     public Task<T> StepAsync<T>(string name, Func<CancellationToken, Task<T>> body, StepOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(body);
         return GetOrCreateResumable().StepAsync(name, body, type: null, options);
     }
 
-    /// <inheritdoc cref="StepAsync{T}(string, Func{CancellationToken, Task{T}}, StepOptions)"/>
-    public Task<T> StepAsync<T>(
-        string name,
-        Func<CancellationToken, Task<T>> body,
-        JsonTypeInfo<T> jsonTypeInfo,
-        StepOptions? options = null
-    )
-    {
-        ArgumentNullException.ThrowIfNull(body);
-        ArgumentNullException.ThrowIfNull(jsonTypeInfo);
-        return GetOrCreateResumable().StepAsync(name, body, jsonTypeInfo, options);
-    }
-
-    /// <summary>Runs a step with options and without a result.</summary>
-    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}})" path="/param|/exception"/>
+    /// <summary>Runs a step without a result, whose token is signaled with the handler's, and at the step's timeout.</summary>
+    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}}, StepOptions)" path="/param|/exception"/>
     public Task StepAsync(string name, Func<CancellationToken, Task> body, StepOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(body);
-        return StepAsync(name, RunAsync, ClientJson.Default.JsonText, options);
+        return GetOrCreateResumable().StepAsync(name, RunAsync, ClientJson.Default.JsonText, options);
 
         async Task<JsonText> RunAsync(CancellationToken cancellationToken)
         {
@@ -113,15 +90,7 @@ public sealed partial class RunningJob
     /// <exception cref="InvalidOperationException">
     /// The name was used before in this run, or the stored position has another type. The job fails permanently.
     /// </exception>
-    public JobCursor<T> Cursor<T>(string name, T initial) => GetOrCreateResumable().Cursor(name, initial, type: null);
-
-    /// <summary>Returns a cursor whose position is serialized with source-generated metadata.</summary>
-    /// <inheritdoc cref="Cursor{T}(string, T)"/>
-    public JobCursor<T> Cursor<T>(string name, T initial, JsonTypeInfo<T> jsonTypeInfo)
-    {
-        ArgumentNullException.ThrowIfNull(jsonTypeInfo);
-        return GetOrCreateResumable().Cursor(name, initial, jsonTypeInfo);
-    }
+    public JobCursor<T> Cursor<T>(string name, T initial) => GetOrCreateResumable().Cursor(name, initial);
 
     /// <summary>
     /// Enqueues child jobs and waits for them, without holding a worker or using an attempt. The first call unwinds the handler.
@@ -200,7 +169,7 @@ public sealed partial class RunningJob
     /// permanently if it did not create the holder of the key, or has used the key for another event that has not timed out.
     /// </param>
     /// <param name="shared">Whether to use any external job that holds the key, so that several jobs wait for one event.</param>
-    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}})" path="/exception"/>
+    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}}, StepOptions)" path="/exception"/>
     public Task<string> CreateExternalAsync(
         string name,
         TimeSpan? timeout,
@@ -266,6 +235,14 @@ public sealed partial class RunningJob
             : Resumable;
 
     internal UnsentState GetOrCreateState() => LazyInitializer.EnsureInitialized(ref _unsentState, static () => new());
+
+    private StepOptions? RequireNoTimeout(string name, StepOptions? options) =>
+        options?.Timeout is null
+            ? options
+            : throw GetOrCreateResumable()
+                .Reject(
+                    $"Step \"{name}\" has a Timeout, which cannot stop a body without a token. Use token => WorkAsync(token)."
+                );
 
     private ResumableRun GetOrCreateResumable() =>
         Resumable ?? LazyInitializer.EnsureInitialized(ref _resumable, () => new ResumableRun(this, Owner!));

@@ -96,6 +96,15 @@ public sealed partial class RunningJob
     /// </summary>
     public void ThenIfDead(string queue, NewJob job) => Add(queue, job, ifDead: true);
 
+    internal JobOutcome FailureOf(Exception exception)
+    {
+        string error = IsCancelRequested ? "cancelled" : exception.ToString();
+        return new JobOutcome.Failure(error, Delay: null, PermanentFailureException.IsPermanent(exception))
+        {
+            Exception = exception,
+        };
+    }
+
     /// <summary>Predicts whether the outcome makes the job dead, assuming that progress can still reset its failures.</summary>
     internal bool IsPermanentFailure(JobOutcome outcome) => IsFatal(outcome, FailuresSinceProgress);
 

@@ -175,7 +175,7 @@ public sealed class StepErrorTests : ResumingFixture
             await Assert.ThrowsAsync<StepException>(() => Step("a", Declined));
             await Step("a");
         });
-        AssertRejected("To retry a step, set Attempts");
+        AssertRejected("To retry a step, set MaxAttempts");
     }
 
     [Theory]

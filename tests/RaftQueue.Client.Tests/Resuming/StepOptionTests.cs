@@ -8,7 +8,7 @@ public sealed class StepOptionTests : ResumingFixture
     [Fact]
     public async Task AttemptsAreCountedAcrossRunsAndRestartAfterARetry()
     {
-        await RunAsync(() => Context.StepAsync("a", _ => throw new IOException(), new StepOptions { Attempts = 2 }));
+        await RunAsync(() => Context.StepAsync("a", _ => throw new IOException(), new StepOptions { MaxAttempts = 2 }));
         AssertRejected("failed permanently: IOException", runs: 2);
         await RetryAsync();
         AssertRejected("failed permanently: IOException", runs: 4);
@@ -29,7 +29,7 @@ public sealed class StepOptionTests : ResumingFixture
     [InlineData("inner step")]
     public async Task ATimeoutIsTheErrorHoweverTheBodyEnds(string ending)
     {
-        var options = new StepOptions { Attempts = 2, Timeout = TimeSpan.FromMilliseconds(20) };
+        var options = new StepOptions { MaxAttempts = 2, Timeout = TimeSpan.FromMilliseconds(20) };
         Func<CancellationToken, Task> body = ending switch
         {
             "throws" => HangAsync,
@@ -43,7 +43,7 @@ public sealed class StepOptionTests : ResumingFixture
     [Fact]
     public async Task ACancellationIsNotTheStepsError()
     {
-        await RunAsync(() => Context.StepAsync("a", CancelAsync, new StepOptions { Attempts = 1 }));
+        await RunAsync(() => Context.StepAsync("a", CancelAsync, new StepOptions { MaxAttempts = 1 }));
         Assert.Equal((JobState.Cancelled, null), (Parent.State, Parent.ResumeState));
 
         async Task CancelAsync(CancellationToken cancellationToken)
@@ -54,14 +54,14 @@ public sealed class StepOptionTests : ResumingFixture
     }
 
     [Theory]
-    [InlineData("Attempts")]
+    [InlineData("MaxAttempts")]
     [InlineData("Timeout")]
     [InlineData("FinalErrors")]
     public async Task AnInvalidOptionIsRejected(string option)
     {
         StepOptions options = option switch
         {
-            "Attempts" => new() { Attempts = 0 },
+            "MaxAttempts" => new() { MaxAttempts = 0 },
             "Timeout" => new() { Timeout = TimeSpan.MaxValue },
             _ => new() { FinalErrors = [typeof(string)] },
         };

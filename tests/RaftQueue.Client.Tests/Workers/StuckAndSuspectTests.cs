@@ -54,7 +54,7 @@ public sealed class StuckAndSuspectTests
         StepException? received = null;
         var worker = new Worker(client, options, async (job, _) =>
         {
-            var limits = new StepOptions { Timeout = TimeSpan.FromMilliseconds(1), Attempts = 1 };
+            var limits = new StepOptions { Timeout = TimeSpan.FromMilliseconds(1), MaxAttempts = 1 };
             received = await Assert.ThrowsAsync<StepException>(() => job.StepAsync("deaf", _ => held.Task, limits));
             return JobOutcome.Done();
         });

@@ -41,9 +41,9 @@ internal sealed class Folder
 [JsonSerializable(typeof((Folder, decimal)))]
 internal sealed partial class AppJson : JsonSerializerContext;
 
-internal sealed class ResizeHandler : IJobHandler<Resize>
+internal sealed class ResizeHandler : IJobHandler<Resize, Thumbnail>
 {
-    public async Task HandleAsync(Resize job, JobContext context, CancellationToken cancellationToken)
+    public async Task<Thumbnail> HandleAsync(Resize job, JobContext context, CancellationToken cancellationToken)
     {
         context.Progress = JsonText.From(50, AppJson.Default.Int32);
         while ((await context.Client.GetJobAsync(context.Job.Id, cancellationToken))?.Progress?.Text != "50")
@@ -68,7 +68,7 @@ internal sealed class ResizeHandler : IJobHandler<Resize>
         );
         Console.WriteLine($"tuple: {folder.Name} {folder.Sizes[0].Value} {price}");
         context.Then(new Notify("follow-up"));
-        context.Outcome = JobOutcome.Done(JsonText.From(thumbnail, AppJson.Default.Thumbnail));
+        return thumbnail;
     }
 }
 
@@ -76,7 +76,7 @@ internal sealed class NotifyHandler : IJobHandler<Notify>
 {
     public Task HandleAsync(Notify job, JobContext context, CancellationToken cancellationToken)
     {
-        Console.WriteLine($"notified: {job.Text} [{string.Join(',', context.GetDependencyResults(AppJson.Default.Thumbnail))}]");
+        Console.WriteLine($"notified: {job.Text} [{string.Join(',', context.GetDependencyResults<Thumbnail>())}]");
         return Task.CompletedTask;
     }
 }

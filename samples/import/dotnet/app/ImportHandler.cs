@@ -9,10 +9,12 @@ public sealed record ImportFile(string File);
 
 public sealed record Approval(string? By = null);
 
+public sealed record ImportResult(bool Approved, int Lines, long? Total = null, string? By = null);
+
 /// <summary>The handler runs from its start after every wait and every crash, and skips the work that it has finished.</summary>
-public sealed class ImportHandler : IJobHandler<ImportFile>
+public sealed class ImportHandler : IJobHandler<ImportFile, ImportResult>
 {
-    public async Task HandleAsync(ImportFile job, JobContext context, CancellationToken cancellationToken)
+    public async Task<ImportResult> HandleAsync(ImportFile job, JobContext context, CancellationToken cancellationToken)
     {
         int lines = await context.StepAsync("count", async () =>
         {
@@ -45,24 +47,10 @@ public sealed class ImportHandler : IJobHandler<ImportFile>
 
         JobDependency approval = await context.WaitForEventAsync("approval", approvalId);
         if (approval.State != JobState.Succeeded)
-        {
-            context.Outcome = JobOutcome.Done(JsonText.From(new { Approved = false }));
-            return;
-        }
+            return new ImportResult(Approved: false, lines);
 
         await context.StepAsync("publish", () => Console.Out.WriteLineAsync("step publish"));
-        long total = sums.Sum(sum => sum.Result!.Value.To<long>());
-        string? by = approval.Result?.To<Approval>()?.By;
-        context.Outcome = JobOutcome.Done(
-            JsonText.From(
-                new
-                {
-                    Approved = true,
-                    lines,
-                    total,
-                    by,
-                }
-            )
-        );
+        long total = sums.Sum(context.GetDependencyResult<long>);
+        return new ImportResult(Approved: true, lines, total, context.GetDependencyResult<Approval>(approval)?.By);
     }
 }

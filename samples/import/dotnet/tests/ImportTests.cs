@@ -58,7 +58,7 @@ public sealed class ImportTests : IDisposable
 
         _clock.Advance(TimeSpan.FromSeconds(2));
         Assert.Equal(1, await _queue.RunDueJobsAsync());
-        Assert.Equal("""{"approved":false}""", Import.Result?.Text);
+        Assert.Equal(new ImportResult(Approved: false, Lines: 250), Import.Result?.To<ImportResult>());
     }
 
     private async Task StartImportAsync()

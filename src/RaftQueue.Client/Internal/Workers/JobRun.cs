@@ -7,7 +7,7 @@ namespace RaftQueue.Client;
 /// The handler is cancelled if a node reports the lease as lost, if no node has responded for a full lease duration after the
 /// expiry, if the lease expires while the client's token is rejected, or if cancellation of the job is requested.
 /// </remarks>
-internal sealed partial class JobRun : IDisposable
+internal sealed partial class JobRun : IRunOwner, IDisposable
 {
     /// <summary>The delay between attempts to extend a lease that has already expired.</summary>
     private const double ExpiredRetryDelayMs = 500;
@@ -57,6 +57,8 @@ internal sealed partial class JobRun : IDisposable
     public RunningJob RunningJob { get; }
 
     public RaftQueueClient Client => _client;
+
+    public bool HasCluster => true;
 
     public CancellationToken HandlerToken { get; }
 

@@ -214,11 +214,7 @@ internal sealed partial class JobRunner(
         }
         catch (Exception exception)
         {
-            string error = running.IsCancelRequested ? "cancelled" : exception.ToString();
-            outcome = new JobOutcome.Failure(error, Delay: null, Final: PermanentFailureException.IsPermanent(exception))
-            {
-                Exception = exception,
-            };
+            outcome = running.FailureOf(exception);
         }
 
         if (running.Resumable is { } resumable)

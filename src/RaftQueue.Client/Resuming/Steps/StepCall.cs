@@ -213,13 +213,13 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
         bool isFinal =
             PermanentFailureException.IsPermanent(error)
             || options.FinalErrors.Any(each => each.IsInstanceOfType(error))
-            || attempts >= options.Attempts
+            || attempts >= options.MaxAttempts
             || run.HasFailedPermanently
             || IsLastAttemptOfJob();
         run.Log.Failed(name, _durationMs, error, isFinal);
         if (!isFinal)
         {
-            if (options.Attempts is not null)
+            if (options.MaxAttempts is not null)
                 run.Change(run.WithinLimit(document with { Attempts = document.Attempts.With(name, attempts) }, subject));
             throw run.FailAttempt(name, error);
         }

@@ -18,7 +18,7 @@ internal sealed class StepFailures(ResumableRun run)
     {
         string note =
             $"Step \"{name}\" failed and will be retried. Steps in catch and finally blocks run only once its error is final: "
-            + "throw PermanentFailureException, or set Attempts or FinalErrors in its StepOptions.";
+            + "throw PermanentFailureException, or set MaxAttempts or FinalErrors in its StepOptions.";
         return new JobOutcome.Failure(WithNote(exception.ToString(), note), Delay: null, Final: false) { Exception = exception };
     }
 

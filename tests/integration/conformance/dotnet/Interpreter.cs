@@ -65,7 +65,7 @@ internal sealed class Interpreter(HandlerProgram program, JobContext context)
                 return await Driver.AskAsync(context, label, await RunAsync(operation.Body!, path));
             case "step":
                 Type[] finalErrors = operation.FinalErrors ? [typeof(Invalid)] : [];
-                var stepOptions = new StepOptions { Attempts = operation.Attempts, FinalErrors = finalErrors };
+                var stepOptions = new StepOptions { MaxAttempts = operation.Attempts, FinalErrors = finalErrors };
                 return await context.StepAsync(name, _ => RunAsync(operation.Body!, path), stepOptions);
             case "loop":
                 for (JobCursor<int> i = context.Cursor(name, 0); i.Value < operation.Count; i.Advance(i.Value + 1))

@@ -1,30 +1,17 @@
-using System.Text.Json.Serialization.Metadata;
-
 namespace RaftQueue.Client;
 
-public sealed partial class JobContext
+public partial class JobContext
 {
-    /// <inheritdoc cref="RunningJob.StepAsync{T}(string, Func{Task{T}})"/>
-    public Task<T> StepAsync<T>(string name, Func<Task<T>> body) => _run.StepAsync(name, body);
+    /// <inheritdoc cref="RunningJob.StepAsync{T}(string, Func{Task{T}}, StepOptions)"/>
+    public Task<T> StepAsync<T>(string name, Func<Task<T>> body, StepOptions? options = null) =>
+        _run.StepAsync(name, body, options);
 
-    /// <inheritdoc cref="RunningJob.StepAsync{T}(string, Func{Task{T}}, JsonTypeInfo{T})"/>
-    public Task<T> StepAsync<T>(string name, Func<Task<T>> body, JsonTypeInfo<T> jsonTypeInfo) =>
-        _run.StepAsync(name, body, jsonTypeInfo);
-
-    /// <inheritdoc cref="RunningJob.StepAsync(string, Func{Task})"/>
-    public Task StepAsync(string name, Func<Task> body) => _run.StepAsync(name, body);
+    /// <inheritdoc cref="RunningJob.StepAsync(string, Func{Task}, StepOptions)"/>
+    public Task StepAsync(string name, Func<Task> body, StepOptions? options = null) => _run.StepAsync(name, body, options);
 
     /// <inheritdoc cref="RunningJob.StepAsync{T}(string, Func{CancellationToken, Task{T}}, StepOptions)"/>
     public Task<T> StepAsync<T>(string name, Func<CancellationToken, Task<T>> body, StepOptions? options = null) =>
         _run.StepAsync(name, body, options);
-
-    /// <inheritdoc cref="RunningJob.StepAsync{T}(string, Func{CancellationToken, Task{T}}, StepOptions)"/>
-    public Task<T> StepAsync<T>(
-        string name,
-        Func<CancellationToken, Task<T>> body,
-        JsonTypeInfo<T> jsonTypeInfo,
-        StepOptions? options = null
-    ) => _run.StepAsync(name, body, jsonTypeInfo, options);
 
     /// <inheritdoc cref="RunningJob.StepAsync(string, Func{CancellationToken, Task}, StepOptions)"/>
     public Task StepAsync(string name, Func<CancellationToken, Task> body, StepOptions? options = null) =>
@@ -35,10 +22,6 @@ public sealed partial class JobContext
 
     /// <inheritdoc cref="RunningJob.Cursor{T}(string, T)"/>
     public JobCursor<T> Cursor<T>(string name, T initial) => _run.Cursor(name, initial);
-
-    /// <inheritdoc cref="RunningJob.Cursor{T}(string, T, JsonTypeInfo{T})"/>
-    public JobCursor<T> Cursor<T>(string name, T initial, JsonTypeInfo<T> jsonTypeInfo) =>
-        _run.Cursor(name, initial, jsonTypeInfo);
 
     /// <inheritdoc cref="RunningJob.WaitForJobsAsync{T}(string, IEnumerable{T}, DependencyFailureBehavior)"/>
     public Task<IReadOnlyList<JobDependency>> WaitForJobsAsync<T>(

@@ -1,19 +1,15 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
-using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 
 namespace RaftQueue.Client;
 
 /// <summary>The context that a handler receives for one attempt of a job.</summary>
-public sealed partial class JobContext
+/// <remarks>In a unit test, pass a <c>TestJobContext</c> from the RaftQueue.Testing package.</remarks>
+public partial class JobContext
 {
     private readonly RunningJob _run;
-    private readonly string? _clientName;
 
-    internal JobContext(RunningJob run, IServiceProvider services, string? clientName = null)
+    internal JobContext(RunningJob run, IServiceProvider services)
     {
-        _clientName = clientName;
         _run = run;
         Services = services;
     }
@@ -25,12 +21,15 @@ public sealed partial class JobContext
     public IServiceProvider Services { get; }
 
     /// <summary>Gets the client that leased the job, which is a keyed client if the handler is bound to one.</summary>
-    public RaftQueueClient Client => field ??= ClientRegistry.Resolve(Services, _clientName);
+    public virtual IRaftQueueClient Client => WorkerClient;
 
     /// <summary>Gets the full job, including its id, tags, headers and previous attempts.</summary>
     public JobInfo Job => _run.Job;
 
     internal RunningJob RunningJob => _run;
+
+    /// <summary>The client that serializes the job's values. Unlike <see cref="Client"/>, it is never a test's mock.</summary>
+    internal RaftQueueClient WorkerClient => _run.Owner!.Client;
 
     /// <summary>Gets the attempt number, starting at 1.</summary>
     public int Attempt => _run.Job.Attempt;
@@ -49,38 +48,6 @@ public sealed partial class JobContext
     {
         get => _run.Progress;
         set => _run.Progress = value;
-    }
-
-    /// <summary>
-    /// Returns the results of the job's dependencies in the order of <see cref="NewJob.DependsOn"/>. The result is null for a
-    /// dependency that failed or has no result, so read numbers as <c>int?</c>. <see cref="JobInfo.Dependencies"/> has the state
-    /// of each.
-    /// </summary>
-    /// <exception cref="JsonException">
-    /// A result is not compatible with the type, or is missing and the type is not nullable.
-    /// </exception>
-    /// <exception cref="InvalidOperationException">
-    /// The results exceed the 8 MiB that a lease carries. Read them with <see cref="RaftQueueClient.ListDependenciesAsync"/>.
-    /// </exception>
-    [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public IReadOnlyList<T?> GetDependencyResults<T>(JsonSerializerOptions? options = null) =>
-        [.. GetDependencyResults().Select(result => result.To<T>(options))];
-
-    /// <inheritdoc cref="GetDependencyResults{T}(JsonSerializerOptions?)"/>
-    [OverloadResolutionPriority(-1)] // keeps a null argument unambiguous
-    public IReadOnlyList<T?> GetDependencyResults<T>(JsonTypeInfo<T> jsonTypeInfo) =>
-        [.. GetDependencyResults().Select(result => result.To(jsonTypeInfo))];
-
-    private IEnumerable<JsonText> GetDependencyResults()
-    {
-        if (Job.Dependencies.Any(job => job.ResultOmitted))
-        {
-            throw new InvalidOperationException(
-                "The results of the job's dependencies exceed 8 MiB. Read them with RaftQueueClient.ListDependenciesAsync."
-            );
-        }
-
-        return Job.Dependencies.Select(job => job.Result ?? default);
     }
 
     /// <inheritdoc cref="RunningJob.Then"/>
@@ -125,8 +92,8 @@ public sealed partial class JobContext
 
     /// <summary>
     /// Gets or sets what happens to the job when the handler returns. The default is success. Alternatives include
-    /// <c>JobOutcome.Reschedule(TimeSpan.FromDays(1))</c>, <c>JobOutcome.Dead("Customer not found")</c> and
-    /// <c>JobOutcome.Done(result)</c>.
+    /// <c>JobOutcome.Reschedule(TimeSpan.FromDays(1))</c> and <c>JobOutcome.Dead("Customer not found")</c>. To succeed with a
+    /// result, implement <see cref="IJobHandler{TJob, TResult}"/>.
     /// </summary>
     /// <exception cref="InvalidOperationException">A step releases or reschedules the job, which fails permanently.</exception>
     public JobOutcome Outcome
@@ -141,10 +108,9 @@ public sealed partial class JobContext
 
     private NewJob ToFollowUp<T>(T payload, EnqueueOptions? options)
     {
-        RaftQueueClient client = Client;
         try
         {
-            return client.ToJob(payload, options);
+            return WorkerClient.ToJob(payload, options);
         }
         catch (Exception exception) when (payload is not NewJob)
         {

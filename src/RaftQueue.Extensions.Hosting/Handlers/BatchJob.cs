@@ -10,7 +10,7 @@ public sealed class BatchJob<TJob>
 
     public TJob Payload { get; }
 
-    /// <summary>Gets the attempt and its outcome.</summary>
+    /// <summary>Gets the attempt and its outcome. <see cref="JobContext.SetResult"/> stores this job's result.</summary>
     public JobContext Context { get; }
 
     /// <summary>

@@ -201,3 +201,4 @@
         - href: decisions/0042-large-payloads.md
         - href: decisions/0043-a-node-inside-the-application.md
         - href: decisions/0044-ids-never-repeat.md
+        - href: decisions/0045-the-value-check-compares-public-members.md

@@ -1,6 +1,4 @@
-using System.Collections;
 using System.Diagnostics.CodeAnalysis;
-using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -10,17 +8,14 @@ using static RaftQueue.Client.TypeMembers;
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Checks each object of one type as it is written. A get-only property or a private field may be derived from other members, or
-/// may hold data of its own. An object that has such members is therefore read back, and they are compared.
+/// Checks each object of one type as it is written. If the reader will not assign one of its members, the object is read back,
+/// and that member's JSON is compared. The values of private fields are never read.
 /// </summary>
 internal sealed class InstanceCheck(JsonTypeInfo info)
 {
     private const string Advice =
         "its value changes. Use a public property with init that is always written, a JsonConverter for the type, or "
         + "[JsonIgnore] if the reader does not need it.";
-
-    /// <summary>How many references the comparison of a field follows. They can form cycles.</summary>
-    private const int MaxDepth = 4;
 
     // The members of the object that is being read back have already been checked.
     [ThreadStatic]
@@ -40,21 +35,16 @@ internal sealed class InstanceCheck(JsonTypeInfo info)
             throw TypeCheck.Loss(NameOf(actual), $"it is written as {declared}. List it on {declared} with [JsonDerivedType].");
         }
 
-        if (members is { Properties: [], Fields: [] } || t_isReadingBack)
+        if (t_isReadingBack)
             return;
-        t_isReadingBack = true;
-        try
+        if (members.GetOnly is not [])
+            ReadBack(value, members.GetOnly);
+        foreach (OmittableMember member in members.Omittable)
         {
-            if (FindChanged(value, members) is { } name)
-                throw TypeCheck.Loss($"{NameOf(info.Type)}.{name}", Advice);
-        }
-        catch (JsonException exception)
-        {
-            throw TypeCheck.Loss(NameOf(info.Type), exception.Message);
-        }
-        finally
-        {
-            t_isReadingBack = false;
+            if (member.IsVerified || !member.HasDefaultIn(value))
+                continue;
+            ReadBack(value, [member.Property]);
+            member.IsVerified = true;
         }
     }
 
@@ -66,47 +56,52 @@ internal sealed class InstanceCheck(JsonTypeInfo info)
         TypeCheck.RequireWritable(info);
         if (info.Kind != JsonTypeInfoKind.Object || IsGenerated(info.Type))
             return new([], []);
-        FieldInfo[] fields =
-        [
-            .. DataOf(info.Type)
-                .Where(field => Find(info, field) is not { } property || !IsAlwaysRestored(property) || IsSetByCode(property)),
-        ];
 
         // If all fields are restored, so is whatever is computed from them. Native AOT may have removed the fields' metadata.
-        if (fields is [] && RuntimeFeature.IsDynamicCodeSupported)
-            return new([], []);
-        return new([.. info.Properties.Where(property => property.Get is not null && !IsAlwaysRestored(property))], fields);
+        bool isComplete =
+            RuntimeFeature.IsDynamicCodeSupported
+            && DataOf(info.Type).All(field => Find(info, field) is { } property && IsRestored(property));
+        return new(
+            isComplete ? [] : [.. info.Properties.Where(property => property.Get is not null && !IsRestored(property))],
+            [.. info.Properties.Where(IsRestored).Where(MayBeOmitted).Select(property => new OmittableMember(property))]
+        );
     }
 
-    /// <summary>An application's constructor can transform its argument, and would do so again for the reader.</summary>
-    private bool IsSetByCode(JsonPropertyInfo property) =>
-        property is { Set: null, CustomConverter: null } && !IsOfRuntime(info.Type);
+    private bool IsRestored(JsonPropertyInfo property) =>
+        property.Get is not null && IsAssigned(property) && !IsPopulated(info, property);
 
-    /// <summary>A member that is omitted if it has its type's default value gets the value of its initializer instead.</summary>
-    private bool IsAlwaysRestored(JsonPropertyInfo property) =>
-        property is { Get: not null, ShouldSerialize: null }
-        && IsAssigned(property)
-        && !IsPopulated(info, property)
-        && info.Options.DefaultIgnoreCondition == JsonIgnoreCondition.Never;
+    private bool MayBeOmitted(JsonPropertyInfo property) =>
+        property.ShouldSerialize is not null
+        || info.Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingDefault
+        || (info.Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingNull && CanBeNull(property.PropertyType));
 
-    private string? FindChanged(object value, UnverifiedMembers members)
+    private static bool CanBeNull(Type type) => !type.IsValueType || Nullable.GetUnderlyingType(type) is not null;
+
+    private void ReadBack(object value, JsonPropertyInfo[] compared)
     {
-        JsonElement written = JsonSerializer.SerializeToElement(value, info);
-        object copy = written.Deserialize(info)!;
-        JsonElement ofCopy = JsonSerializer.SerializeToElement(copy, info);
+        t_isReadingBack = true;
+        try
+        {
+            JsonElement written = JsonSerializer.SerializeToElement(value, info);
+            JsonElement ofCopy = JsonSerializer.SerializeToElement(written.Deserialize(info), info);
 
-        // A property that also changes in the original is computed from something else, such as the clock.
-        JsonPropertyInfo? changed = members.Properties.FirstOrDefault(property =>
-            !AgreeOn(property.Name, written, ofCopy)
-            && AgreeOn(property.Name, written, JsonSerializer.SerializeToElement(value, info))
-        );
-        if (changed is not null)
-            return NameOf(changed);
-        bool Differs(FieldInfo field) => IsLost(field.GetValue(value), field.GetValue(copy), MaxDepth);
-        if (!members.Fields.Any(Differs))
-            return null;
-        _ = copy.GetHashCode(); // An entity can cache its hash code, as serializing the copy has filled other caches.
-        return members.Fields.Where(Differs).Select(NameOf).FirstOrDefault();
+            // A property that also changes in the original is computed from something else, such as the clock.
+            JsonPropertyInfo? changed = compared.FirstOrDefault(property =>
+                !AgreeOn(property.Name, written, ofCopy)
+                && AgreeOn(property.Name, written, JsonSerializer.SerializeToElement(value, info))
+            );
+            if (changed is not null)
+                throw TypeCheck.Loss($"{NameOf(info.Type)}.{NameOf(changed)}", Advice);
+        }
+        catch (Exception exception) when (exception is not (NotSupportedException or OutOfMemoryException))
+        {
+            // The original has just been written, so the copy could not be read, or one of its getters lacks data.
+            throw TypeCheck.Loss(NameOf(info.Type), exception.Message, exception);
+        }
+        finally
+        {
+            t_isReadingBack = false;
+        }
     }
 
     private static bool AgreeOn(string name, JsonElement left, JsonElement right) =>
@@ -114,34 +109,23 @@ internal sealed class InstanceCheck(JsonTypeInfo info)
             ? right.TryGetProperty(name, out JsonElement ofRight) && JsonElement.DeepEquals(ofLeft, ofRight)
             : !right.TryGetProperty(name, out _);
 
-    /// <summary>Compares the values of a field. It does not look inside the runtime's objects, such as locks.</summary>
-    private bool IsLost(object? original, object? copy, int depth) =>
-        (original, copy) switch
-        {
-            _ when depth == 0 || ReferenceEquals(original, copy) => false,
-            (_, JsonElement { ValueKind: not JsonValueKind.Undefined }) or (null, not string) => false,
-            (_, null) => true,
-            (null or string or bool or (ValueType and IFormattable), _) => !copy.Equals(original),
-            (ValueType, ValueType) when IsDefault(copy) => !IsDefault(original),
-            (IList left, IList right) => left.Count != right.Count
-                || left.Cast<object>().Zip(right.Cast<object>()).Any(pair => IsLost(pair.First, pair.Second, depth - 1)),
-            (IDictionary left, IDictionary right) => left.Count != right.Count
-                || left.Keys.Cast<object>().Any(key => right.Contains(key) && IsLost(left[key], right[key], depth - 1)),
-            (IEnumerable left, IEnumerable right) => left.Cast<object>().Count() != right.Cast<object>().Count(),
-            _ => original.GetType() == copy.GetType()
-                && !IsOfRuntime(copy.GetType())
-                && !HasConverter(copy.GetType())
-                && DataOf(copy.GetType()).Any(field => IsLost(field.GetValue(original), field.GetValue(copy), depth - 1)),
-        };
+    private sealed record UnverifiedMembers(JsonPropertyInfo[] GetOnly, OmittableMember[] Omittable);
 
-    private bool HasConverter(Type type) =>
-        type == typeof(JsonText)
-        || type.IsDefined(typeof(JsonConverterAttribute))
-        || info.Options.Converters.Any(converter => converter.CanConvert(type));
+    /// <summary>
+    /// A member that is omitted if it has its type's default value, so that the reader gets the value of its initializer. One
+    /// object that arrives with the default shows that there is no other initial value.
+    /// </summary>
+    private sealed class OmittableMember(JsonPropertyInfo property)
+    {
+        private readonly object? _default = DefaultOf(property.PropertyType);
 
-    [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = "An instance of the type exists.")]
-    private static bool IsDefault(object value) =>
-        RuntimeHelpers.Equals(value, RuntimeHelpers.GetUninitializedObject(value.GetType()));
+        public JsonPropertyInfo Property => property;
 
-    private sealed record UnverifiedMembers(JsonPropertyInfo[] Properties, FieldInfo[] Fields);
+        public bool IsVerified { get; set; }
+
+        public bool HasDefaultIn(object owner) => Equals(_default, property.Get!(owner));
+
+        [UnconditionalSuppressMessage("Trimming", "IL2067", Justification = "A struct's default value needs no constructor.")]
+        private static object? DefaultOf(Type type) => CanBeNull(type) ? null : RuntimeHelpers.GetUninitializedObject(type);
+    }
 }

@@ -4,6 +4,7 @@ using System.Collections.Immutable;
 using System.Collections.Specialized;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using static RaftQueue.Client.TypeMembers;
@@ -41,6 +42,10 @@ internal sealed class TypeCheck(JsonSerializerOptions options)
 
     private readonly HashSet<(Type Type, bool IsReadBack)> _visited = [];
 
+    /// <summary>Whether types and objects are checked. It is global, because values are also written without a client.</summary>
+    public static bool IsEnabled { get; } =
+        !(AppContext.TryGetSwitch("RaftQueue.Client.DisableValueCheck", out bool isDisabled) && isDisabled);
+
     /// <summary>Checks a type whose reader may choose another type, as the reader of an anonymous type or a query must.</summary>
     public static void RequireWritable(JsonTypeInfo info) => Writable.GetValue(info, static each => Run(each, isReadBack: false));
 
@@ -50,12 +55,14 @@ internal sealed class TypeCheck(JsonSerializerOptions options)
     /// <summary>Checks a handler's payload. A derived payload needs no discriminator, because its job has a type.</summary>
     public static void RequirePayload(JsonTypeInfo info) => Run(info, isReadBack: info.PolymorphismOptions is null);
 
-    public static NotSupportedException Loss(string path, string reason) => new($"{path} cannot be restored from JSON: {reason}");
+    public static NotSupportedException Loss(string path, string reason, Exception? cause = null) =>
+        new($"{path} cannot be restored from JSON: {reason}", cause);
 
     private static TypeCheck Run(JsonTypeInfo info, bool isReadBack)
     {
         var check = new TypeCheck(info.Options);
-        check.Visit(info, NameOf(info.Type), isReadBack);
+        if (IsEnabled)
+            check.Visit(info, NameOf(info.Type), isReadBack);
         return check;
     }
 
@@ -88,6 +95,8 @@ internal sealed class TypeCheck(JsonSerializerOptions options)
 
     private void VisitObject(JsonTypeInfo info, string path, bool isReadBack)
     {
+        if (info.Type == typeof(StringBuilder))
+            throw Loss(path, "the text of a StringBuilder is not written. Use a string.");
         RequireConstructor(info, path);
         FieldInfo[] data = [.. DataOf(info.Type)];
         JsonPropertyInfo[] restored = [.. info.Properties.Where(property => IsAssigned(property) || IsPopulated(info, property))];

@@ -12,6 +12,11 @@ internal static class ValueGuards
     private const string NotUnicode = "The text contains an unpaired surrogate, such as half of an emoji.";
     private const string NotFinite = "JSON cannot represent NaN or an infinity.";
 
+    // IndexOfAnyInRange would box its bounds until the JIT has optimized it.
+    private static readonly SearchValues<char> Surrogates = SearchValues.Create([
+        .. Enumerable.Range(0xD800, 0x800).Select(code => (char)code),
+    ]);
+
     public static JsonConverter String { get; } = new Guard<string>(JsonMetadataServices.StringConverter!, IsUnicode, NotUnicode);
 
     public static JsonConverter Char { get; } =
@@ -25,11 +30,7 @@ internal static class ValueGuards
 
     private static bool IsUnicode(string text)
     {
-        for (
-            ReadOnlySpan<char> rest = text;
-            rest.IndexOfAnyInRange('\ud800', '\udfff') is >= 0 and int at;
-            rest = rest[(at + 2)..]
-        )
+        for (ReadOnlySpan<char> rest = text; rest.IndexOfAny(Surrogates) is >= 0 and int at; rest = rest[(at + 2)..])
         {
             if (Rune.DecodeFromUtf16(rest[at..], out _, out _) != OperationStatus.Done)
                 return false;

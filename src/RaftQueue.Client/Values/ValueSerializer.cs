@@ -90,7 +90,8 @@ internal static class ValueSerializer
                 || Nullable.GetUnderlyingType(type) is not null
             )
                 return info;
-            info.OnSerialized += new InstanceCheck(info).Run;
+            if (TypeCheck.IsEnabled)
+                info.OnSerialized += new InstanceCheck(info).Run;
             if (JsonSerializer.IsReflectionEnabledByDefault && options.PropertyNamingPolicy != JsonNamingPolicy.CamelCase)
                 RejectDefaultNames(info);
             return info;

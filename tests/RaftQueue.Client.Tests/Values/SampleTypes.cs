@@ -35,7 +35,7 @@ internal sealed record WithPrivateField<T>(int Id)
 
     public static WithPrivateField<T> Of(T content) => new(1) { _content = content };
 
-    public T? GetContent() => _content;
+    public T? Content => _content;
 }
 
 /// <summary>The serializer prefers a struct's implicit constructor.</summary>
@@ -67,29 +67,29 @@ internal sealed record WithGeneratedId(string Name)
     public Guid Id { get; } = Guid.NewGuid();
 }
 
-internal sealed class Link(string url)
+internal sealed class Article
 {
-    public string Url { get; } = Uri.EscapeDataString(url);
+    private readonly List<string> _tags = [];
+    private string? _slug;
+
+    public required string Title { get; init; }
+
+    public IReadOnlyList<string> Tags => _tags;
+
+    public string Slug() => _slug ??= Title.Replace(' ', '-');
+
+    public Article Tag(string tag)
+    {
+        _tags.Add(tag);
+        return this;
+    }
 }
 
-internal sealed class WithPrivateState
+internal sealed record Line(int Id, string Sku, int? Count, string? Note);
+
+internal sealed record Letter(string? Subject, string? Language = "en")
 {
-    private readonly Dictionary<string, int> _stock = new() { ["pens"] = 0 };
-    private Customer _owner = new("");
-
-    public int Id { get; init; }
-
-    public WithPrivateState Rename(string name)
-    {
-        _owner = _owner with { FirstName = name };
-        return this;
-    }
-
-    public WithPrivateState Restock()
-    {
-        _stock["pens"]++;
-        return this;
-    }
+    public string? Footer { get; init; } = "Regards";
 }
 
 /// <summary>An entity in the style of domain-driven design.</summary>

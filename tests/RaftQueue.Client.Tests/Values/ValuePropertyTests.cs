@@ -101,7 +101,7 @@ public sealed class ValuePropertyTests
                         works: false
                     ),
                 () => In(WithPrivateSetter<T>.Of(value), copy => copy.Content, works: false),
-                () => In(WithPrivateField<T>.Of(value), copy => copy.GetContent(), works: false),
+                () => In(WithPrivateField<T>.Of(value), copy => copy.Content, works: false),
                 () => In(new WithInternalProperty<T>(1) { Content = value }, copy => copy.Content, works: false),
                 () => In(new ReadOnlyStruct<T>(value), copy => copy.Content, works: false),
                 () => In(new WithGetOnlyList<T> { Content = { value } }, copy => copy.Content.Single(), works: false),

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Collections.ObjectModel;
 using System.Numerics;
 using System.Text;
@@ -19,13 +20,12 @@ public sealed class ValueTests : ResumingFixture
         ["generated metadata"] = ("Content", () => NewJob.Of(WithPrivateSetter<int>.Of(1), SampleJson.Default.Options)),
         ["behind object"] = ("WithPrivateSetter.Content", () => Wrap<object>(WithPrivateSetter<int>.Of(1))),
         ["internal property"] = ("Content", () => NewJob.Of(new WithInternalProperty<int>(1) { Content = 2 })),
-        ["private field"] = ("_content", () => NewJob.Of(WithPrivateField<int>.Of(2))),
+        ["private field"] = ("WithPrivateField.Content", () => NewJob.Of(WithPrivateField<int>.Of(2))),
+        ["unusable copy"] = ("WithPrivateField", () => NewJob.Of(WithPrivateField<ImmutableArray<int>>.Of([1]))),
         ["read-only struct"] = ("Content", () => NewJob.Of(new ReadOnlyStruct<int>(1))),
         ["get-only list"] = ("Content", () => NewJob.Of(new WithGetOnlyList<int> { Content = { 1 } })),
         ["generated id"] = ("WithGeneratedId.Id", () => NewJob.Of(new WithGeneratedId("a"))),
-        ["transforming constructor"] = ("Link.Url", () => NewJob.Of(new Link("a b"))),
-        ["private record"] = ("_owner", () => NewJob.Of(new WithPrivateState().Rename("Ada"))),
-        ["private dictionary"] = ("_stock", () => NewJob.Of(new WithPrivateState().Restock())),
+        ["private list"] = ("Article.Tags", () => NewJob.Of(new Article { Title = "a" }.Tag("new"))),
         ["omitted default"] = ("Notify", () => NewJob.Of(new WithOmittedDefault { Notify = false })),
         ["misnamed parameter"] = ("identifier", () => NewJob.Of(new WithMisnamedParameter(1))),
         ["list with a property"] = ("Total", () => Wrap(new Page { Total = 1 })),
@@ -37,7 +37,7 @@ public sealed class ValueTests : ResumingFixture
         ["read-only collection"] = ("Envelope.Content", () => Wrap(new ReadOnlyCollection<int>([1]))),
         ["form fields"] = ("Content", () => Wrap<object>(System.Web.HttpUtility.ParseQueryString("a=1"))),
         ["big integer"] = ("Envelope.Content", () => Wrap<BigInteger?>(12)),
-        ["string builder"] = ("$.Content", () => Wrap(new StringBuilder("text"))),
+        ["string builder"] = ("Envelope.Content", () => Wrap(new StringBuilder("text"))),
         ["NaN"] = ("$.Content", () => Wrap(double.NaN)),
         ["half an emoji"] = ("$.Content", () => Wrap("😀"[..1])),
     };
@@ -78,7 +78,8 @@ public sealed class ValueTests : ResumingFixture
         var entity = new Entity { Id = 7 };
         entity.Raise("created");
         Assert.Equal(entity, Copy(new HashSet<Entity> { entity }).Single());
-        Assert.Equal(3, Copy(new WithPrivateState { Id = 3 }).Id);
+        var article = new Article { Title = "a b" };
+        Assert.Equal(article.Slug(), Copy(article).Slug());
         Assert.Equal(2, Copy(new ImmutableClass<JsonText>(JsonText.Parse(" [1,  2]"))).Content.To<int[]>()?[1]);
     }
 

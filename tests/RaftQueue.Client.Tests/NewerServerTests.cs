@@ -18,8 +18,34 @@ public sealed class NewerServerTests
     {
         Type[] enums = [.. typeof(JobInfo).Assembly.GetExportedTypes().Where(type => type.IsEnum)];
         Assert.Contains(typeof(JobState), enums);
-        foreach (Type type in enums)
-            Assert.Equal(Enum.ToObject(type, 0), JsonSerializer.Deserialize("\"later\"", type, ClientJson.Default));
+        Assert.All(enums.Where(type => ClientJson.Default.GetTypeInfo(type) is not null), type =>
+            Assert.Equal("Unknown", JsonSerializer.Deserialize("\"later\"", type, ClientJson.Default)?.ToString())
+        );
+    }
+
+    [Fact]
+    public void ALeasedJobReadsAnUnknownState()
+    {
+        JobInfo job = ReplyReader.Leased("""{"jobs":[{"id":"j","queue":"q","state":"paused"}]}"""u8).Jobs[0];
+        Assert.Equal(JobState.Unknown, job.State);
+    }
+
+    [Fact]
+    public void TheDefaultOfASettingIsThatOfTheServer()
+    {
+        Enum[] defaults =
+        [
+            Backoff.Exponential,
+            DayMatch.Either,
+            DependencyFailureBehavior.Die,
+            LimitScope.Cluster,
+            MissedRuns.One,
+            QueueFullBehavior.Reject,
+            ScheduleOverlap.Allow,
+            UniqueConflict.Return,
+            UniqueUntil.Finished,
+        ];
+        Assert.All(defaults, value => Assert.Equal(Enum.ToObject(value.GetType(), 0), value));
     }
 
     [Fact]

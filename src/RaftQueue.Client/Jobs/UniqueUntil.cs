@@ -3,6 +3,9 @@ namespace RaftQueue.Client;
 /// <summary>How long a job holds its unique key.</summary>
 public enum UniqueUntil
 {
+    /// <summary>A value from a newer server. A request that contains it is rejected with <c>invalid_request</c>.</summary>
+    Unknown = -1,
+
     /// <summary>Until the job succeeds, dies, is cancelled or is deleted.</summary>
     Finished,
 

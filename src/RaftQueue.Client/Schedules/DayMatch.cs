@@ -3,6 +3,9 @@ namespace RaftQueue.Client;
 /// <summary>How the day of the month and the day of the week of a cron expression combine if both are restricted.</summary>
 public enum DayMatch
 {
+    /// <summary>A value from a newer server. A request that contains it is rejected with <c>invalid_request</c>.</summary>
+    Unknown = -1,
+
     /// <summary>A day must match one of the fields, as in Vixie cron.</summary>
     Either,
 

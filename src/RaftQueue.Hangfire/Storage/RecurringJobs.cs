@@ -166,7 +166,7 @@ internal sealed class RecurringJobs(StorageConnection connection)
         };
         var schedule = new NewSchedule(queue)
         {
-            Missed = Enum.GetValues<MissedRuns>().Single(missed => MisfireOf(missed) == misfire),
+            Missed = Enum.GetValues<MissedRuns>().Single(missed => missed != MissedRuns.Unknown && MisfireOf(missed) == misfire),
             Job = connection.Creation.Describe(job, payload) with
             {
                 // The cluster also fires while the application is down. Unless every run is wanted, a run that no worker has

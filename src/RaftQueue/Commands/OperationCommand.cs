@@ -21,6 +21,13 @@ internal static class OperationCommand
                 return await run.ShowAsync($"v1/operations/{id}", ClientJson.Default.OperationInfo, Write);
             }
 
+            if (operation.State == OperationState.Unknown)
+            {
+                progress.End();
+                Colored.WriteError($"operation {id} is in a state that this version of raftqueue does not know.");
+                return ExitCode.OutcomeUnknown;
+            }
+
             if (progress.IsDue)
                 progress.Show($"{Words.Count(operation.Changed, "job")} …");
             await Task.Delay(PollInterval);

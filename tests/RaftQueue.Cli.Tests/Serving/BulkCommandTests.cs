@@ -44,4 +44,14 @@ public sealed class BulkCommandTests(LocalCluster cluster) : IClassFixture<Local
         Assert.Equal("55 jobs", result.Ok());
         Assert.Contains("the filter still matches at least 2 unfinished jobs", result.Error, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public async Task AnUnknownStateOfTheOperationEndsTheWait()
+    {
+        const string Body = """{"operation":"o","state":"failed","matched":0,"changed":0,"skipped":0}""";
+        using var server = new FixedResponseServer($"HTTP/1.1 200 OK\r\nContent-Length: {Body.Length}\r\n\r\n{Body}");
+        Run.Result result = await Run.ToEndAsync("jobs", "delete", "mail", "--server", server.Address);
+        Assert.Equal(3, result.Code);
+        Assert.Contains("operation o is in a state", result.Error, StringComparison.Ordinal);
+    }
 }

@@ -3,6 +3,9 @@ namespace RaftQueue.Client.Administration;
 /// <summary>The action to apply to all jobs that match a filter.</summary>
 public enum BulkAction
 {
+    /// <summary>A value from a newer server. A request that contains it is rejected with <c>invalid_request</c>.</summary>
+    Unknown = -1,
+
     /// <summary>Cancels unfinished jobs, and confirms the cancellation of jobs that a dependency cancelled.</summary>
     Cancel,
 

@@ -111,7 +111,8 @@ internal static class ScheduleSetCommand
         {
             Cron = isNewTime ? cron : current?.Cron,
             TimeZone = parsed.GetValue(TimeZone) ?? (every is null ? current?.TimeZone : null),
-            DayMatch = parsed.GetValue(Days) ?? (every is null && current?.DayMatch == DayMatch.Both ? DayMatch.Both : null),
+            DayMatch = parsed.GetValue(Days)
+                ?? (every is null && current?.DayMatch != DayMatch.Either ? current?.DayMatch : null),
             Every = isNewTime ? every : current?.Every,
             Missed = parsed.GetValue(Missed) ?? current?.Missed,
             Overlap = parsed.GetValue(Overlap) ?? current?.Overlap,

@@ -7,7 +7,7 @@ using RaftQueue.Client;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.AddRaftQueueClient("queue");
-builder.Services.AddJobHandler<Export, ExportHandler>(configure: worker => worker with { Concurrency = 5 });
+builder.Services.AddJobHandler<Export, ExportHandler>(options => options.Concurrency = 5);
 WebApplication app = builder.Build();
 
 app.Use(

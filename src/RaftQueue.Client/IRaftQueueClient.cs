@@ -9,8 +9,8 @@ namespace RaftQueue.Client;
 /// </summary>
 /// <remarks>
 /// Every method throws <see cref="RaftQueueException"/> if the cluster rejects the request, or is unavailable for
-/// <see cref="RaftQueueClientOptions.RetryFor"/>. A cancellation token ends the wait, but the request may still take effect.
-/// Payloads and results use <see cref="RaftQueueClientOptions.Json"/>.
+/// <see cref="RaftQueueClientOptions.MaxRetryDuration"/>. A cancellation token ends the wait, but the request may still take
+/// effect. Payloads and results use <see cref="RaftQueueClientOptions.JsonSerializerOptions"/>.
 /// </remarks>
 // The overloads with options have priority, because the compiler would otherwise take "new() { … }" for a CancellationToken.
 public interface IRaftQueueClient
@@ -194,7 +194,8 @@ public interface IRaftQueueClient
 
     /// <summary>
     /// Cancels a job and returns it, or returns null if it does not exist. The job becomes <see cref="JobState.Cancelled"/>
-    /// immediately, unless it is running: then it stays <see cref="JobState.Leased"/> with <see cref="JobInfo.CancelRequested"/> set.
+    /// immediately, unless it is running: then it stays <see cref="JobState.Leased"/> with <see cref="JobInfo.CancelRequested"/>
+    /// set.
     /// </summary>
     /// <exception cref="RaftQueueException">The job has already succeeded or is dead (<c>wrong_state</c>).</exception>
     Task<JobInfo?> CancelAsync(string id, CancellationToken cancellationToken = default);

@@ -118,7 +118,7 @@ public readonly record struct JsonText
         PayloadOptions(options).TryGetTypeInfo(type, out JsonTypeInfo? info)
             ? info
             : throw new NotSupportedException(
-                $"The client's Json option has no metadata for {type}. Add [JsonSerializable(typeof({type.Name}))] to its "
+                $"JsonSerializerOptions has no metadata for {type}. Add [JsonSerializable(typeof({type.Name}))] to its "
                     + "JsonSerializerContext."
             );
 
@@ -136,7 +136,7 @@ public readonly record struct JsonText
         if (options?.TypeInfoResolver is null)
         {
             throw new NotSupportedException(
-                "Reflection-based JSON serialization is disabled in this application. Set the client's Json option to the "
+                "Reflection-based JSON serialization is disabled. Set the client's JsonSerializerOptions to the "
                     + "Options of a JsonSerializerContext that includes the payload types."
             );
         }

@@ -97,7 +97,7 @@ public sealed partial class RaftQueueClient
     )
     {
         if (jobs.Any(static job => job.DerivedKey is not null))
-            jobs = [.. jobs.Select(job => DerivedKeys.Seal(job, _options.Json))];
+            jobs = [.. jobs.Select(job => DerivedKeys.Seal(job, _options.JsonSerializerOptions))];
         var context = new EnqueueContext(queue, jobs);
         if (_options.EnqueueMiddleware is not { } around)
             return await send(context).ConfigureAwait(false);
@@ -169,7 +169,7 @@ public sealed partial class RaftQueueClient
     /// </summary>
     private NewJob AddMetadata(NewJob job, string? idempotencyKey = null)
     {
-        job = job.For(_options.Json);
+        job = job.For(_options.JsonSerializerOptions);
         if (_options.Source is { } source && job.Source is null)
             job = job with { Source = source };
         return idempotencyKey is null ? Telemetry.WithTrace(job) : job;

@@ -20,7 +20,7 @@ public sealed partial class RaftQueueClient
     /// <inheritdoc/>
     public Task<ScheduleInfo> PutScheduleAsync(string name, NewSchedule schedule, CancellationToken cancellationToken = default)
     {
-        schedule = schedule with { Job = schedule.Job?.For(_options.Json) };
+        schedule = schedule with { Job = schedule.Job?.For(_options.JsonSerializerOptions) };
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(schedule, ClientJson.Relaxed.NewSchedule);
         return _api.SendAsync(
             new ApiRequest(HttpMethod.Put, SchedulePath(name)) { Body = new(body) },

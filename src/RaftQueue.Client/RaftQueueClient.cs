@@ -12,10 +12,11 @@ public sealed partial class RaftQueueClient : IRaftQueueClient, IDisposable
     private readonly RaftQueueClientOptions _options;
     private readonly ApiClient _api;
 
+    /// <summary>Creates a client with a copy of the options. It connects when it is first used.</summary>
+    /// <exception cref="ArgumentException">An option is invalid. The message names it.</exception>
     public RaftQueueClient(RaftQueueClientOptions options)
     {
-        ArgumentNullException.ThrowIfNull(options);
-        _options = options;
+        _options = options = ClientOptionsRules.Snapshot(options);
         _api = new ApiClient(options);
         Administration = new RaftQueueAdministrationClient(_api);
         Leases = new RaftQueueLeaseClient(_api, options);
@@ -37,7 +38,8 @@ public sealed partial class RaftQueueClient : IRaftQueueClient, IDisposable
 
     /// <summary>Returns whether both clients use the same cluster. Test queues differ only in their handlers.</summary>
     internal bool HasSameServers(RaftQueueClient other) =>
-        _options.Handler == other._options.Handler && _options.Servers.ToHashSet().SetEquals(other._options.Servers);
+        _options.HttpMessageHandler == other._options.HttpMessageHandler
+        && _options.Servers.ToHashSet().SetEquals(other._options.Servers);
 
     /// <summary>
     /// Lists a job's dependencies in the order of <see cref="NewJob.DependsOn"/>, including all results regardless of their size.

@@ -30,7 +30,7 @@ internal sealed partial class NodeLifetime(
     private bool HasData => File.Exists(Path.Combine(directory, "identity"));
 
     /// <summary>Points the client at the node, unless the settings are meant for a cluster. Blocks until it is ready.</summary>
-    public void Connect(RaftQueueClientSettings settings)
+    public void Connect(RaftQueueClientOptions settings)
     {
         if (settings is { Servers.Count: 0, Token: null, Errors.Count: 0 })
         {

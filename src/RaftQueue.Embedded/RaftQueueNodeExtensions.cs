@@ -28,7 +28,7 @@ public static class RaftQueueNodeExtensions
         this IHostApplicationBuilder builder,
         string directory,
         Action<RaftQueueNodeOptions>? configure = null,
-        Action<RaftQueueClientSettings>? configureClient = null
+        Action<RaftQueueClientOptions>? configureClient = null
     )
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -51,7 +51,7 @@ public static class RaftQueueNodeExtensions
         services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(provider => provider.GetRequiredService<NodeLifetime>()));
         services.AddHealthChecks().AddCheck<NodeLifetime>("raftqueue_node");
         services
-            .AddOptions<RaftQueueClientSettings>()
+            .AddOptions<RaftQueueClientOptions>()
             .PostConfigure<IServiceProvider>(
                 (settings, provider) =>
                 {

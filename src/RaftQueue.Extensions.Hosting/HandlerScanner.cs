@@ -11,13 +11,7 @@ internal static class HandlerScanner
 {
     public const string NeedsReflection = "In trimmed or Native AOT applications, register each handler with AddJobHandler.";
 
-    public static void Add(
-        IServiceCollection services,
-        Assembly assembly,
-        string? defaultQueue,
-        Func<WorkerOptions, WorkerOptions>? configure,
-        string? clientName
-    )
+    public static void Add(IServiceCollection services, Assembly assembly, string? defaultQueue, HostedWorkerOptions options)
     {
         (Type Handler, Type Contract)[] found = [.. Find(assembly)];
         if (found.Length == 0)
@@ -42,19 +36,18 @@ internal static class HandlerScanner
             typeof(HandlerScanner)
                 .GetMethod(method)!
                 .MakeGenericMethod(payload, handler)
-                .CreateDelegate<Action<IServiceCollection, string, string?>>()(services, queue, clientName);
+                .CreateDelegate<Action<IServiceCollection, string>>()(services, queue);
             ServiceDescriptor added = services.Last(service => JobHandlers.Registration.In(service) is not null);
             services.Remove(added);
-            services.AddSingleton(JobHandlers.Registration.In(added)! with { IsScanned = true, Configure = configure });
+            services.AddSingleton(JobHandlers.Registration.In(added)! with { IsScanned = true, Options = options });
         }
     }
 
-    public static void AddSingle<TJob, THandler>(IServiceCollection services, string queue, string? clientName)
-        where THandler : class, IJobHandler<TJob> => services.AddJobHandler<TJob, THandler>(queue, clientName: clientName);
+    public static void AddSingle<TJob, THandler>(IServiceCollection services, string queue)
+        where THandler : class, IJobHandler<TJob> => services.AddJobHandler<TJob, THandler>(queue);
 
-    public static void AddBatch<TJob, THandler>(IServiceCollection services, string queue, string? clientName)
-        where THandler : class, IBatchJobHandler<TJob> =>
-        services.AddBatchJobHandler<TJob, THandler>(queue, clientName: clientName);
+    public static void AddBatch<TJob, THandler>(IServiceCollection services, string queue)
+        where THandler : class, IBatchJobHandler<TJob> => services.AddBatchJobHandler<TJob, THandler>(queue);
 
     private static IEnumerable<(Type Handler, Type Contract)> Find(Assembly assembly) =>
         from type in assembly.GetTypes()

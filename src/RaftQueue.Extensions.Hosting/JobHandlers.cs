@@ -35,12 +35,12 @@ internal sealed class JobHandlers
     /// <param name="Types">
     /// The <see cref="JobInfo.Type"/> values that the handler accepts. Empty if the payload type has no job type name.
     /// </param>
-    /// <param name="Configure">Customizes the options of the queue's worker.</param>
+    /// <param name="Options">The options of the queue's worker.</param>
     /// <param name="HandleAsync">Resolves the handler from the job's scope and runs it.</param>
     internal sealed record Registration(
         string Queue,
         IReadOnlyList<string> Types,
-        Func<WorkerOptions, WorkerOptions>? Configure,
+        HostedWorkerOptions Options,
         Func<JobContext, CancellationToken, Task> HandleAsync
     )
     {
@@ -51,7 +51,7 @@ internal sealed class JobHandlers
         public Type? Payload { get; init; }
 
         /// <summary>The key of the client that leases the jobs, or null for the default client.</summary>
-        public string? ClientName { get; init; }
+        public string? ClientName => Options.ClientName;
 
         /// <summary>The names of the derived types that the payload type declares for JSON polymorphism.</summary>
         public IReadOnlyList<string> DerivedTypes { get; init; } = [];
@@ -69,6 +69,8 @@ internal sealed class JobHandlers
     }
 
     public string Queue { get; }
+
+    public IReadOnlyList<Registration> Registrations => _registrations;
 
     /// <summary>The job types that have a handler.</summary>
     public IEnumerable<string> Types => _byType.Keys;
@@ -97,14 +99,6 @@ internal sealed class JobHandlers
         foreach (Type payload in _registrations.Select(handler => handler.Payload).OfType<Type>())
             TypeCheck.RequirePayload(client.GetPayloadInfo(payload));
     }
-
-    /// <summary>Applies the function of each assembly once, and then those of the individually registered handlers.</summary>
-    public WorkerOptions Configure(WorkerOptions options) =>
-        _registrations
-            .Where(handler => handler.IsScanned)
-            .DistinctBy(handler => handler.Configure)
-            .Concat(_registrations.Where(handler => !handler.IsScanned))
-            .Aggregate(options, (changed, registration) => registration.Configure?.Invoke(changed) ?? changed);
 
     /// <summary>
     /// Returns the handler for a job type, or null if there is none, as when an old version of the application receives a job
@@ -208,6 +202,6 @@ internal sealed class JobHandlers
     private InvalidOperationException Conflict(Registration first, Registration second, string jobs) =>
         new(
             $"The handlers {first.Handler} and {second.Handler} of queue \"{Queue}\" both claim {jobs}. "
-                + "Remove one registration, or give them distinct names with [JobType] or the types argument of AddJobHandler."
+                + "Remove one registration, or give them distinct names with [JobType] or the Types option of AddJobHandler."
         );
 }

@@ -57,8 +57,6 @@ internal sealed class JobWorkers(
         foreach (JobHandlers handlers in JobHandlers.Of(registrations, clientName))
         {
             handlers.CheckPayloadTypes(client);
-            if (handlers.MaxBatchSize > 1)
-                _ = QueueWorker.CreateOptions(handlers);
             yield return new QueueWorker(client, handlers, services, failingQueues, logger, application.ApplicationStopping);
         }
     }

@@ -18,6 +18,7 @@ internal sealed class QueueWorker(
 {
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(30);
 
+    private readonly WorkerOptions _options = WorkerOptionsFactory.Create(handlers, services);
     private readonly RecentMessages _errors = new();
     private readonly ConcurrentDictionary<string, bool> _unknownTypes = new(StringComparer.Ordinal);
 
@@ -27,11 +28,10 @@ internal sealed class QueueWorker(
         {
             try
             {
-                WorkerOptions options = CreateOptions(handlers);
-                options = options with
+                WorkerOptions options = _options with
                 {
-                    OnError = LogError + options.OnError,
-                    OnFinished = LogFinished + options.OnFinished,
+                    OnError = LogError + _options.OnError,
+                    OnFinished = LogFinished + _options.OnFinished,
                     OnLeaseRequest = TrackLeaseRequest,
                     HostStopping = hostStopping,
                 };
@@ -55,16 +55,6 @@ internal sealed class QueueWorker(
     }
 
     public void LogAbandonedJobs() => WorkerLifetime.LogAbandonedJobs(logger, client, [handlers.Queue]);
-
-    /// <exception cref="ArgumentException">The configured concurrency is less than the size of a batch.</exception>
-    public static WorkerOptions CreateOptions(JobHandlers handlers)
-    {
-        int concurrency = Math.Max(WorkerOptions.DefaultConcurrency, handlers.TotalBatchSize);
-        WorkerOptions options = handlers.Configure(new WorkerOptions { Queues = [handlers.Queue], Concurrency = concurrency });
-        if (handlers.MaxBatchSize > 1)
-            options.RequireRoomFor(handlers.MaxBatchSize);
-        return options;
-    }
 
     private async Task<JobOutcome> HandleAsync(RunningJob running, CancellationToken cancellationToken)
     {

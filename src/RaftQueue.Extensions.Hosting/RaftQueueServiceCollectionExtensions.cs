@@ -18,12 +18,27 @@ public static class RaftQueueServiceCollectionExtensions
     public static IServiceCollection AddRaftQueue(this IServiceCollection services, params string[] servers) =>
         services.AddRaftQueue(_ => new RaftQueueClientOptions { Servers = [.. servers.Select(server => new Uri(server))] });
 
-    /// <summary>Registers a <see cref="RaftQueueClient"/> with custom options.</summary>
+    /// <summary>Registers a <see cref="RaftQueueClient"/> with custom options, and ignores configuration.</summary>
+    /// <remarks>If an option is invalid, the host fails to start with an <see cref="ArgumentException"/>.</remarks>
     /// <exception cref="InvalidOperationException">A client is already registered.</exception>
     public static IServiceCollection AddRaftQueue(
         this IServiceCollection services,
         Func<IServiceProvider, RaftQueueClientOptions> options
-    ) => ClientRegistry.Add(services, clientName: null, options);
+    )
+    {
+        // Creating the client validates its options.
+        services
+            .AddOptions<StartupCheck>()
+            .Configure<IServiceProvider>(
+                (_, provider) =>
+                {
+                    if (!ClientRegistry.IsReplaced(provider))
+                        provider.GetService<RaftQueueClient>();
+                }
+            )
+            .ValidateOnStart();
+        return ClientRegistry.Add(services, clientName: null, options);
+    }
 
     /// <summary>
     /// Registers <typeparamref name="THandler"/> to process the jobs of a queue, by default ten at a time. A queue can have
@@ -31,36 +46,31 @@ public static class RaftQueueServiceCollectionExtensions
     /// such as a newer version of the application.
     /// </summary>
     /// <param name="services">The service collection, in which a client must also be registered.</param>
-    /// <param name="queue">The queue name. The default is the queue that <typeparamref name="TJob"/> declares.</param>
-    /// <param name="configure">Customizes the queue's worker: <c>worker => worker with { Concurrency = 50 }</c>.</param>
-    /// <param name="types">
-    /// The <see cref="JobInfo.Type"/> values that the handler accepts. The default is the name of <typeparamref name="TJob"/>
-    /// (see <see cref="JobTypes.NameOf"/>) and of the derived types that it lists with <c>[JsonDerivedType]</c>. If the type has
-    /// no name, like <c>string</c> or <c>JsonElement</c>, a queue's only handler accepts all types. A job without a type goes to
-    /// the queue's only handler. If two handlers of a queue claim the same type, the host fails to start with an
-    /// <see cref="InvalidOperationException"/>.
-    /// </param>
-    /// <param name="clientName">The name of the keyed client that leases the jobs, or null for the default client.</param>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="configure">Sets the options: <c>options => options.Concurrency = 50</c>. It is called immediately.</param>
     /// <exception cref="ArgumentException">The queue name is invalid, or there is none.</exception>
     public static IServiceCollection AddJobHandler<
         TJob,
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
-    >(
-        this IServiceCollection services,
-        string? queue = null,
-        Func<WorkerOptions, WorkerOptions>? configure = null,
-        IReadOnlyList<string>? types = null,
-        string? clientName = null
-    )
+    >(this IServiceCollection services, string queue, Action<JobHandlerOptions>? configure = null)
         where THandler : class, IJobHandler<TJob>
     {
-        JobHandlers.Registration registration = Describe<TJob>(queue, configure, types, static (context, cancellationToken) =>
+        JobHandlerOptions options = Configured(configure);
+        JobHandlers.Registration registration = Describe<TJob>(queue, options, static (context, cancellationToken) =>
         {
             TJob job = context.WorkerClient.ReadPayload<TJob>(context.Job);
             return context.Services.GetRequiredService<THandler>().HandleAsync(job, context, cancellationToken);
         });
-        return services.AddHandler<THandler>(registration with { ClientName = clientName });
+        return services.AddHandler<THandler>(registration);
     }
+
+    /// <summary>Registers a handler for the queue that its payload declares with <see cref="JobOptionsAttribute"/>.</summary>
+    /// <inheritdoc cref="AddJobHandler{TJob, THandler}(IServiceCollection, string, Action{JobHandlerOptions}?)"/>
+    public static IServiceCollection AddJobHandler<
+        TJob,
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
+    >(this IServiceCollection services, Action<JobHandlerOptions>? configure = null)
+        where THandler : class, IJobHandler<TJob> => services.AddJobHandler<TJob, THandler>(QueueOf<TJob>(), configure);
 
     /// <summary>
     /// Registers <typeparamref name="THandler"/> to process the jobs of a queue in batches. The concurrency of the queue's worker
@@ -68,30 +78,19 @@ public static class RaftQueueServiceCollectionExtensions
     /// for the batch, so ambient state that it sets does not reach the handler.
     /// </summary>
     /// <param name="services">The service collection, in which a client must also be registered.</param>
-    /// <param name="queue">The queue name. The default is the queue that <typeparamref name="TJob"/> declares.</param>
-    /// <param name="batchOptions">The size of a batch and the wait for it. The default is 100 jobs and one second.</param>
-    /// <param name="configure">
-    /// Customizes the queue's worker. If the concurrency is less than the size of a batch, the host fails to start.
-    /// </param>
-    /// <param name="types">The job types that the handler accepts, as for <see cref="AddJobHandler"/>.</param>
-    /// <param name="clientName">The name of the keyed client that leases the jobs, or null for the default client.</param>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="configure">Sets the options: <c>options => options.Batch.MaxSize = 500</c>. It is called immediately.</param>
     /// <exception cref="ArgumentException">The queue name is invalid, or there is none.</exception>
     public static IServiceCollection AddBatchJobHandler<
         TJob,
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
-    >(
-        this IServiceCollection services,
-        string? queue = null,
-        BatchHandlerOptions? batchOptions = null,
-        Func<WorkerOptions, WorkerOptions>? configure = null,
-        IReadOnlyList<string>? types = null,
-        string? clientName = null
-    )
+    >(this IServiceCollection services, string queue, Action<BatchJobHandlerOptions>? configure = null)
         where THandler : class, IBatchJobHandler<TJob>
     {
-        batchOptions ??= new BatchHandlerOptions();
+        BatchJobHandlerOptions options = Configured(configure);
+        BatchHandlerOptions batchOptions = options.Batch with { };
         object key = new();
-        JobHandlers.Registration registration = Describe<TJob>(queue, configure, types, (context, cancellationToken) =>
+        JobHandlers.Registration registration = Describe<TJob>(queue, options, (context, cancellationToken) =>
         {
             var job = new BatchJob<TJob>(context.WorkerClient.ReadPayload<TJob>(context.Job), context, cancellationToken);
             return context
@@ -110,8 +109,16 @@ public static class RaftQueueServiceCollectionExtensions
                 },
                 job => job.DiscardOutcome()
             ));
-        return services.AddHandler<THandler>(registration with { ClientName = clientName, BatchSize = batchOptions.MaxSize });
+        return services.AddHandler<THandler>(registration with { BatchSize = batchOptions.MaxSize });
     }
+
+    /// <summary>Registers a handler for the queue that its payload declares with <see cref="JobOptionsAttribute"/>.</summary>
+    /// <inheritdoc cref="AddBatchJobHandler{TJob, THandler}(IServiceCollection, string, Action{BatchJobHandlerOptions}?)"/>
+    public static IServiceCollection AddBatchJobHandler<
+        TJob,
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
+    >(this IServiceCollection services, Action<BatchJobHandlerOptions>? configure = null)
+        where THandler : class, IBatchJobHandler<TJob> => services.AddBatchJobHandler<TJob, THandler>(QueueOf<TJob>(), configure);
 
     /// <summary>
     /// Registers every class of an assembly that implements <see cref="IJobHandler{TJob}"/> or
@@ -122,22 +129,28 @@ public static class RaftQueueServiceCollectionExtensions
     /// <param name="services">The service collection, in which a client must also be registered.</param>
     /// <param name="assembly">The assembly to search, including its non-public classes.</param>
     /// <param name="defaultQueue">The queue of the handlers whose payload type declares none.</param>
-    /// <param name="configure">Customizes the worker of each queue, before the individual registrations do.</param>
-    /// <param name="clientName">The name of the keyed client that leases the jobs, or null for the default client.</param>
+    /// <param name="configure">Sets the options of every queue. Individual registrations override them.</param>
     /// <exception cref="ArgumentException">The assembly has no handlers, or a handler has no valid queue.</exception>
     [RequiresUnreferencedCode(HandlerScanner.NeedsReflection), RequiresDynamicCode(HandlerScanner.NeedsReflection)]
     public static IServiceCollection AddJobHandlers(
         this IServiceCollection services,
         Assembly assembly,
-        string? defaultQueue = null,
-        Func<WorkerOptions, WorkerOptions>? configure = null,
-        string? clientName = null
+        string? defaultQueue,
+        Action<HostedWorkerOptions>? configure = null
     )
     {
         ArgumentNullException.ThrowIfNull(assembly);
-        HandlerScanner.Add(services, assembly, defaultQueue, configure, clientName);
+        HandlerScanner.Add(services, assembly, defaultQueue, Configured(configure));
         return services;
     }
+
+    /// <inheritdoc cref="AddJobHandlers(IServiceCollection, Assembly, string?, Action{HostedWorkerOptions}?)"/>
+    [RequiresUnreferencedCode(HandlerScanner.NeedsReflection), RequiresDynamicCode(HandlerScanner.NeedsReflection)]
+    public static IServiceCollection AddJobHandlers(
+        this IServiceCollection services,
+        Assembly assembly,
+        Action<HostedWorkerOptions>? configure = null
+    ) => services.AddJobHandlers(assembly, defaultQueue: null, configure);
 
     /// <summary>
     /// Adds a health check that verifies that the cluster is reachable and has a leader, and that the application's workers can
@@ -157,17 +170,26 @@ public static class RaftQueueServiceCollectionExtensions
             ClusterHealthCheck.Registration(name ?? ClusterHealthCheck.DefaultName(clientName), clientName, failureStatus)
         );
 
+    private static TOptions Configured<TOptions>(Action<TOptions>? configure)
+        where TOptions : new()
+    {
+        var options = new TOptions();
+        configure?.Invoke(options);
+        return options;
+    }
+
+    private static string QueueOf<TJob>() => TypedJobs.QueueOf(typeof(TJob)) ?? throw TypedJobs.NoQueue(typeof(TJob));
+
     private static JobHandlers.Registration Describe<TJob>(
-        string? queue,
-        Func<WorkerOptions, WorkerOptions>? configure,
-        IReadOnlyList<string>? types,
+        string queue,
+        JobHandlerOptions options,
         Func<JobContext, CancellationToken, Task> handle
     )
     {
-        queue = QueueNames.Check(queue ?? TypedJobs.QueueOf(typeof(TJob)) ?? throw TypedJobs.NoQueue(typeof(TJob)));
+        IReadOnlyList<string>? types = options.Types;
         IReadOnlyList<string> derivedTypes = types is null ? [.. JobTypes.DerivedTypesOf(typeof(TJob)).Keys] : [];
         types ??= JobTypes.NameOf(typeof(TJob)) is { } name ? [name] : [];
-        return new JobHandlers.Registration(queue, types, configure, handle)
+        return new JobHandlers.Registration(QueueNames.Check(queue), types, options, handle)
         {
             Payload = typeof(TJob),
             DerivedTypes = derivedTypes,
@@ -186,4 +208,6 @@ public static class RaftQueueServiceCollectionExtensions
         services.AddHostedService<JobWorkers>();
         return services;
     }
+
+    private sealed class StartupCheck;
 }

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using RaftQueue.Client.Workers;
 using RaftQueue.Extensions.Hosting;
 using RaftQueue.Hangfire;
+using static RaftQueue.Extensions.Hosting.OptionsReader<RaftQueue.Hangfire.RaftQueueHangfireServerOptions>;
 
 namespace Hangfire;
 
@@ -15,64 +16,40 @@ namespace Hangfire;
 /// </summary>
 public static class RaftQueueHangfireServerExtensions
 {
-    /// <summary>Adds a server with the registered <see cref="BackgroundJobServerOptions"/>, or with the defaults.</summary>
-    /// <param name="lease">
-    /// How long a job stays leased if its server crashes, from 100 ms to 12 hours. The default is the queue's setting.
-    /// </param>
-    /// <param name="maxPrefetch">See <see cref="WorkerOptions.MaxPrefetch"/>. 0 turns prefetching off.</param>
-    public static IServiceCollection AddRaftQueueHangfireServer(
-        this IServiceCollection services,
-        TimeSpan? lease = null,
-        int? maxPrefetch = null
-    ) => Add(services, provider => provider.GetService<BackgroundJobServerOptions>() ?? new(), storage: null, lease, maxPrefetch);
+    private static readonly OptionsReader<RaftQueueHangfireServerOptions> Reader = new(
+        "RaftQueue:Hangfire",
+        new(StringComparer.Ordinal)
+        {
+            ["WorkerCount"] = Integer((options, value) => options.WorkerCount = value, min: 1),
+            ["MaxPrefetch"] = Integer((options, value) => options.MaxPrefetch = value, min: 0),
+            ["LeaseDuration"] = Duration((options, value) => options.LeaseDuration = value),
+        }
+    );
 
-    /// <summary>Adds a server with custom options, such as its queues and worker count.</summary>
-    /// <param name="lease">
-    /// How long a job stays leased if its server crashes, from 100 ms to 12 hours. The default is the queue's setting.
-    /// </param>
-    /// <param name="maxPrefetch">See <see cref="WorkerOptions.MaxPrefetch"/>. 0 turns prefetching off.</param>
+    /// <summary>
+    /// Adds a server with the configured <see cref="RaftQueueHangfireServerOptions"/>. If the application has registered
+    /// <see cref="BackgroundJobServerOptions"/>, those replace Hangfire's part of the options.
+    /// </summary>
+    public static IServiceCollection AddRaftQueueHangfireServer(this IServiceCollection services) =>
+        Add(services, configure: null);
+
+    /// <summary>Adds a server with custom options, such as its queues and worker count, which override configuration.</summary>
     public static IServiceCollection AddRaftQueueHangfireServer(
         this IServiceCollection services,
-        Action<BackgroundJobServerOptions> configure,
-        TimeSpan? lease = null,
-        int? maxPrefetch = null
-    ) => services.AddRaftQueueHangfireServer((_, options) => configure(options), lease: lease, maxPrefetch: maxPrefetch);
+        Action<RaftQueueHangfireServerOptions> configure
+    ) => Add(services, (_, options) => configure(options));
 
     /// <summary>Adds a server whose options depend on other services.</summary>
-    /// <param name="storage">The storage whose jobs the server runs, or null for the one that <c>AddHangfire</c> sets.</param>
-    /// <param name="lease">
-    /// How long a job stays leased if its server crashes, from 100 ms to 12 hours. The default is the queue's setting.
-    /// </param>
-    /// <param name="maxPrefetch">See <see cref="WorkerOptions.MaxPrefetch"/>. 0 turns prefetching off.</param>
     public static IServiceCollection AddRaftQueueHangfireServer(
         this IServiceCollection services,
-        Action<IServiceProvider, BackgroundJobServerOptions> configure,
-        RaftQueueStorage? storage = null,
-        TimeSpan? lease = null,
-        int? maxPrefetch = null
-    )
-    {
-        return Add(services, CreateOptions, storage, lease, maxPrefetch);
-
-        BackgroundJobServerOptions CreateOptions(IServiceProvider provider)
-        {
-            var options = new BackgroundJobServerOptions();
-            configure(provider, options);
-            return options;
-        }
-    }
+        Action<IServiceProvider, RaftQueueHangfireServerOptions> configure
+    ) => Add(services, configure);
 
     private static IServiceCollection Add(
         IServiceCollection services,
-        Func<IServiceProvider, BackgroundJobServerOptions> options,
-        RaftQueueStorage? storage,
-        TimeSpan? lease,
-        int? maxPrefetch
+        Action<IServiceProvider, RaftQueueHangfireServerOptions>? configure
     )
     {
-        if (lease < TimeSpan.FromMilliseconds(100) || lease > TimeSpan.FromHours(12))
-            throw new ArgumentOutOfRangeException(nameof(lease), lease, "A lease must last from 100 ms to 12 hours.");
-        ArgumentOutOfRangeException.ThrowIfNegative(maxPrefetch ?? 0, nameof(maxPrefetch));
         object key = new();
         services.AddLogging();
         services.TryAddSingleton<FailingQueues>();
@@ -82,11 +59,21 @@ public static class RaftQueueHangfireServerExtensions
         {
             // Resolving the storage runs the callback of AddHangfire, which also registers the filters and the activator.
             JobStorage current = provider.GetService<JobStorage>() ?? JobStorage.Current;
-            return new HangfireServer(storage ?? AsRaftQueue(current), options(provider), provider)
+            BackgroundJobServerOptions? registered = configure is null ? provider.GetService<BackgroundJobServerOptions>() : null;
+            var options = new RaftQueueHangfireServerOptions();
+            Reader.Read(provider, options, name: null, allNames: [null]);
+            configure?.Invoke(provider, options);
+            options = registered as RaftQueueHangfireServerOptions ?? options;
+            BackgroundJobServerOptions server = registered ?? options;
+            var worker = new WorkerOptions
             {
-                Lease = lease,
-                MaxPrefetch = maxPrefetch,
+                Queues = server.Queues,
+                Concurrency = server.WorkerCount,
+                LeaseDuration = options.LeaseDuration,
             };
+            worker.MaxPrefetch = options.MaxPrefetch ?? worker.MaxPrefetch;
+            ThrowIfAny(name: null, worker.FindErrors().Select(error => $"The Hangfire server: {error}"));
+            return new HangfireServer(options.Storage ?? AsRaftQueue(current), server, provider) { WorkerOptions = worker };
         });
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<HangfireServer>(key));
         services.AddSingleton<IFrameworkWorker>(provider => provider.GetRequiredKeyedService<HangfireServer>(key));

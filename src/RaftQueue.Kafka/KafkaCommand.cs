@@ -111,7 +111,7 @@ internal static class KafkaCommand
                 Servers = cluster.Servers(parsed),
                 Token = cluster.Token(parsed),
                 CertificateAuthorities = cluster.Authorities(parsed),
-                RetryFor = Forever,
+                MaxRetryDuration = Forever,
                 OnNoResponse = error => outage.Report(error?.Message ?? "no response yet"),
                 OnRecovered = outage.End,
             }

@@ -30,7 +30,9 @@ public sealed class JobOutbox(RaftQueueClient client, string? schema = null)
     /// <param name="connection">The connection on which the transaction is open.</param>
     /// <param name="transaction">The transaction that changes the application's data.</param>
     /// <param name="queue">The name of the queue, which is created if it does not exist.</param>
-    /// <param name="payload">The payload, which is serialized with <see cref="RaftQueueClientOptions.Json"/>.</param>
+    /// <param name="payload">
+    /// The payload, which is serialized with <see cref="RaftQueueClientOptions.JsonSerializerOptions"/>.
+    /// </param>
     /// <param name="options">Additional job options.</param>
     /// <param name="cancellationToken">Cancels the wait for the database.</param>
     /// <exception cref="ArgumentException">
@@ -49,7 +51,9 @@ public sealed class JobOutbox(RaftQueueClient client, string? schema = null)
 
     /// <summary>Enqueues an object in the queue that its type declares with <see cref="JobOptionsAttribute"/>.</summary>
     /// <inheritdoc cref="EnqueueAsync{T}(DbConnection, DbTransaction, string, T, EnqueueOptions?, CancellationToken)"/>
-    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="EnqueueOptions.Queue"/> is not set.</exception>
+    /// <exception cref="ArgumentException">
+    /// The type declares no queue, and <see cref="EnqueueOptions.Queue"/> is not set.
+    /// </exception>
     [OverloadResolutionPriority(1)]
     public Task EnqueueAsync<T>(
         DbConnection connection,

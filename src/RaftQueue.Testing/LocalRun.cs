@@ -18,7 +18,11 @@ internal sealed class LocalRun : IRunOwner
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Attempt, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxAttempts, 1);
         Client = new RaftQueueClient(
-            new RaftQueueClientOptions { Servers = [new Uri(InProcessNode.Address)], Json = options.Json }
+            new RaftQueueClientOptions
+            {
+                Servers = [new Uri(InProcessNode.Address)],
+                JsonSerializerOptions = options.JsonSerializerOptions,
+            }
         );
         DateTimeOffset now = DateTimeOffset.UtcNow;
         var job = new JobInfo

@@ -34,7 +34,8 @@ public sealed class TestJobContext : JobContext
         : this(new LocalRun(options), options) { }
 
     private TestJobContext(LocalRun run, TestJobOptions options)
-        : base(run.RunningJob, options.Services ?? NoServices) => (_run, _client, _json) = (run, options.Client, options.Json);
+        : base(run.RunningJob, options.Services ?? NoServices) =>
+        (_run, _client, _json) = (run, options.Client, options.JsonSerializerOptions);
 
     /// <summary>Gets the client from <see cref="TestJobOptions.Client"/>.</summary>
     /// <exception cref="InvalidOperationException">That option is not set.</exception>

@@ -52,8 +52,8 @@ public sealed class TestJobOptions
     /// <summary>The <see cref="TestJobContext.ResumeState"/> of an earlier run, whose finished steps are then skipped.</summary>
     public JsonText? ResumeState { get; set; }
 
-    /// <summary>The application's <see cref="RaftQueueClientOptions.Json"/>, if it sets that option.</summary>
-    public JsonSerializerOptions? Json { get; set; }
+    /// <summary>The application's <see cref="RaftQueueClientOptions.JsonSerializerOptions"/>, if it sets that option.</summary>
+    public JsonSerializerOptions? JsonSerializerOptions { get; set; }
 
     /// <summary>The value of <see cref="JobContext.Client"/>, such as a mock. Required only if the handler uses it.</summary>
     public IRaftQueueClient? Client { get; set; }

@@ -26,17 +26,17 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
             new RaftQueueClientOptions
             {
                 Servers = [new Uri(InProcessNode.Address)],
-                Handler = _handler,
-                Json = json,
+                HttpMessageHandler = _handler,
+                JsonSerializerOptions = json,
                 EnqueueMiddleware = JobHandlers.CreateEnqueueMiddleware(services),
                 // No request is ever lost, so a retry would only delay a rejection, and a timeout would only disturb debugging.
-                RetryFor = TimeSpan.Zero,
+                MaxRetryDuration = TimeSpan.Zero,
                 RequestTimeout = TimeSpan.FromHours(1),
             }
         );
-        _worker = new TestWorker(Client, queues, services);
         try
         {
+            _worker = new TestWorker(Client, queues, services);
             foreach (JobHandlers handlers in queues)
                 handlers.CheckPayloadTypes(Client);
             foreach (DeclaredSchedule schedule in DeclaredSchedule.Of(services, clientName))

@@ -20,8 +20,8 @@ public static class TestQueueServiceCollectionExtensions
     /// Each keyed client is replaced with a separate <see cref="TestQueue"/>, which is registered with the same key.
     /// </remarks>
     /// <param name="json">
-    /// The application's <see cref="RaftQueueClientOptions.Json"/>, if it passes that option to <c>AddRaftQueue</c>. The default
-    /// is the client's <see cref="RaftQueueClientSettings.Json"/>, which keyed clients always use.
+    /// The application's <see cref="RaftQueueClientOptions.JsonSerializerOptions"/>, if it passes them to <c>AddRaftQueue</c>.
+    /// Those of <c>AddRaftQueueClient</c> and of keyed clients apply automatically.
     /// </param>
     public static IServiceCollection AddTestQueue(this IServiceCollection services, JsonSerializerOptions? json = null)
     {
@@ -54,7 +54,7 @@ public static class TestQueueServiceCollectionExtensions
         new(
             services,
             services.GetService<TimeProvider>() ?? TimeProvider.System,
-            json ?? services.GetService<IOptionsMonitor<RaftQueueClientSettings>>()?.Get(clientName).Json,
+            json ?? services.GetService<IOptionsMonitor<RaftQueueClientOptions>>()?.Get(clientName).JsonSerializerOptions,
             clientName
         );
 }

@@ -10,6 +10,8 @@ namespace RaftQueue.Testing;
 /// <summary>Leases due jobs one at a time, and passes each to a real <see cref="Worker"/>.</summary>
 internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandlers> queues, IServiceProvider services)
 {
+    private const string Name = "test";
+
     /// <summary>The longest possible lease, because a worker cannot extend a lease while the test's clock jumps.</summary>
     private static readonly TimeSpan Lease = TimeSpan.FromHours(12);
 
@@ -18,6 +20,12 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
 
     /// <summary>The queues whose first job was released without a delay in this call, and would therefore run forever.</summary>
     private readonly HashSet<string> _stuckQueues = new(StringComparer.Ordinal);
+
+    private readonly Dictionary<string, WorkerOptions> _options = queues.ToDictionary(
+        handlers => handlers.Queue,
+        handlers => WorkerOptionsFactory.Create(handlers, services, Name),
+        StringComparer.Ordinal
+    );
 
     private volatile RunningJob? _running;
 
@@ -58,8 +66,8 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
         CancellationToken cancellationToken
     )
     {
-        var options = new WorkerOptions { Queues = [queue], Name = "test" };
-        options = (handlers?.Configure(options) ?? options) with { Lease = Lease, ExtendInterval = ExtendInterval };
+        WorkerOptions options = _options.GetValueOrDefault(queue) ?? new() { Queues = [queue], Name = Name };
+        options = options with { LeaseDuration = Lease, ExtendInterval = ExtendInterval };
         var request = new LeaseRequest([queue]) { Lease = Lease, Worker = options.Name };
         if (await client.Leases.LeaseAsync(request, cancellationToken).ConfigureAwait(false) is not [var job])
             return false;

@@ -113,9 +113,9 @@ public sealed class HostingTests(SteadyCluster cluster)
         builder.Services.AddRaftQueue(_ => new RaftQueueClientOptions
         {
             Servers = [server ?? cluster.Http(1)],
-            RetryFor = TimeSpan.FromSeconds(server is null ? 30 : 0),
+            MaxRetryDuration = TimeSpan.FromSeconds(server is null ? 30 : 0),
         });
-        builder.Services.AddJobHandler<Mail, MailHandler>(queue, worker => worker with { Concurrency = 4 });
+        builder.Services.AddJobHandler<Mail, MailHandler>(queue, options => options.Concurrency = 4);
         builder.Services.AddJobHandler<Invoice, InvoiceHandler>(queue);
         builder.Services.AddHealthChecks().AddRaftQueue();
         return builder.Build();

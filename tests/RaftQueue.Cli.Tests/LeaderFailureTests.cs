@@ -27,7 +27,9 @@ public sealed class LeaderFailureTests : IAsyncLifetime
     {
         _leader = await _cluster.LeaderAsync();
         Uri[] servers = [.. Enumerable.Range(1, 3).Select(_cluster.Http)];
-        using var client = new RaftQueueClient(new RaftQueueClientOptions { Servers = servers, RetryFor = Run.DefaultTimeout });
+        using var client = new RaftQueueClient(
+            new RaftQueueClientOptions { Servers = servers, MaxRetryDuration = Run.DefaultTimeout }
+        );
         using var stop = new CancellationTokenSource();
         var options = new WorkerOptions
         {

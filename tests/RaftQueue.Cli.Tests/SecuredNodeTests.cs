@@ -56,7 +56,7 @@ public sealed class SecuredNodeTests(SecuredNode node) : IClassFixture<SecuredNo
         {
             Servers = [node.Address],
             Token = SecuredNode.Token,
-            RetryFor = TimeSpan.Zero,
+            MaxRetryDuration = TimeSpan.Zero,
         };
         using var client = new RaftQueueClient(options);
         Assert.Equal(

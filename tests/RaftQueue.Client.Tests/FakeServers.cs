@@ -25,11 +25,11 @@ internal sealed class FakeServers(Func<FakeRequest, HttpResponseMessage> respond
         new()
         {
             Servers = [First, Second],
-            Handler = this,
-            RetryFor = retryFor ?? TimeSpan.FromSeconds(20),
-            WorkerRetryFor = retryFor ?? TimeSpan.FromSeconds(20),
-            RetryBase = TimeSpan.FromMilliseconds(1),
-            RetryMax = TimeSpan.FromMilliseconds(5),
+            HttpMessageHandler = this,
+            MaxRetryDuration = retryFor ?? TimeSpan.FromSeconds(20),
+            MaxWorkerRetryDuration = retryFor ?? TimeSpan.FromSeconds(20),
+            RetryDelay = TimeSpan.FromMilliseconds(1),
+            MaxRetryDelay = TimeSpan.FromMilliseconds(5),
         };
 
     public static HttpResponseMessage Json(int status, string body) =>

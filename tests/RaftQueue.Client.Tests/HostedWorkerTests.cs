@@ -217,7 +217,7 @@ public sealed class HostedWorkerTests
     [InlineData("Other", null)]
     public void TheHandlerIsSelectedByJobType(string? type, string? expectedHandler)
     {
-        JobHandlers.Registration Of(string name, params string[] types) => new(name, types, null, (_, _) => Task.CompletedTask);
+        JobHandlers.Registration Of(string name, params string[] types) => new(name, types, new(), (_, _) => Task.CompletedTask);
         Assert.Equal(expectedHandler, new JobHandlers("q", [Of("Mail", "Mail"), Of("any")]).Find(type)?.Queue);
         Assert.Equal("any", new JobHandlers("q", [Of("any")]).Find(type)?.Queue);
     }
@@ -293,13 +293,11 @@ public sealed class HostedWorkerTests
         builder.Logging.AddProvider(_log);
         builder.Services.AddSingleton<Seen>();
         builder.Services.AddRaftQueue(_ => queue.Servers.Options());
-        builder.Services.AddJobHandler<Reminder, ReminderHandler>("q", worker =>
-            worker with
-            {
-                Concurrency = concurrency,
-                StopWhenEmpty = true,
-            }
-        );
+        builder.Services.AddJobHandler<Reminder, ReminderHandler>("q", options =>
+        {
+            options.Concurrency = concurrency;
+            options.Customize = worker => worker.StopWhenEmpty = true;
+        });
         builder.Services.AddHealthChecks().AddRaftQueue();
         return builder.Build();
     }

@@ -142,7 +142,11 @@ public sealed class RetryTests
     [Fact]
     public async Task AnEnqueueGivesUpSoonerThanAWorker()
     {
-        Assert.InRange(new RaftQueueClientOptions { Servers = [] }.RetryFor, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(5));
+        Assert.InRange(
+            new RaftQueueClientOptions { Servers = [] }.MaxRetryDuration,
+            TimeSpan.FromSeconds(2),
+            TimeSpan.FromSeconds(5)
+        );
         int calls = 0;
         var servers = new FakeServers(request =>
             request.Path == "/v1/leases" && ++calls > 30 ? FakeServers.Json(200, """{"jobs":[]}""") : throw Refused()
@@ -150,8 +154,8 @@ public sealed class RetryTests
         using var client = new RaftQueueClient(
             servers.Options() with
             {
-                RetryFor = TimeSpan.Zero,
-                WorkerRetryFor = TimeSpan.FromSeconds(20),
+                MaxRetryDuration = TimeSpan.Zero,
+                MaxWorkerRetryDuration = TimeSpan.FromSeconds(20),
             }
         );
         RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()));
@@ -167,7 +171,7 @@ public sealed class RetryTests
         using var client = new RaftQueueClient(
             servers.Options() with
             {
-                RetryFor = TimeSpan.Zero,
+                MaxRetryDuration = TimeSpan.Zero,
                 RequestTimeout = TimeSpan.FromMilliseconds(50),
             }
         );
@@ -292,7 +296,7 @@ public sealed class RetryTests
             new RaftQueueClientOptions
             {
                 Servers = [new Uri("http://127.0.0.1:1"), new Uri($"http://127.0.0.1:{port}")],
-                RetryFor = TimeSpan.FromSeconds(60),
+                MaxRetryDuration = TimeSpan.FromSeconds(60),
             }
         );
         Assert.Equal("real", (await client.EnqueueAsync("q", new NewJob())).Id);
@@ -313,7 +317,7 @@ public sealed class RetryTests
             new RaftQueueClientOptions
             {
                 Servers = [new Uri($"https://{silent.LocalEndpoint}")],
-                RetryFor = TimeSpan.Zero,
+                MaxRetryDuration = TimeSpan.Zero,
                 RequestTimeout = TimeSpan.FromSeconds(1),
             }
         );

@@ -26,7 +26,7 @@ public sealed class SharedRequestTests
                 new RaftQueueClientOptions
                 {
                     Servers = [FakeServers.First],
-                    Handler = this,
+                    HttpMessageHandler = this,
                     RequestTimeout = TimeSpan.FromDays(1),
                     MaxBatchWait = LosesFirst ? TimeSpan.FromMilliseconds(10) : Timeout.InfiniteTimeSpan,
                 }

@@ -19,7 +19,7 @@ public sealed class ClientTests(Cluster cluster)
     public async Task ALostResponseCreatesOneJob()
     {
         using var lossy = new LosingHandler(responses: 2);
-        await using App app = await App.StartAsync(cluster.Options with { Handler = lossy });
+        await using App app = await App.StartAsync(cluster.Options with { HttpMessageHandler = lossy });
         string id = app.Client.Enqueue<Jobs>(Key, jobs => jobs.Say(Key, ""));
         Assert.Equal(id, Assert.Single(await JobsAsync()).Id);
     }
@@ -54,7 +54,13 @@ public sealed class ClientTests(Cluster cluster)
     public async Task HangfiresOwnRetriesDoNotRepeatAnUnknownOutcome()
     {
         using var lossy = new LosingHandler(responses: int.MaxValue);
-        await using App app = await App.StartAsync(cluster.Options with { Handler = lossy, RetryFor = TimeSpan.Zero });
+        await using App app = await App.StartAsync(
+            cluster.Options with
+            {
+                HttpMessageHandler = lossy,
+                MaxRetryDuration = TimeSpan.Zero,
+            }
+        );
         var client = new BackgroundJobClient { RetryAttempts = 2 };
         var error = Assert.Throws<BackgroundJobClientException>(() => client.Enqueue<Jobs>(Key, jobs => jobs.Say(Key, "")));
         Assert.True(Assert.IsType<RaftQueueException>(error.InnerException?.InnerException).IsOutcomeUnknown);
@@ -128,7 +134,7 @@ public sealed class ClientTests(Cluster cluster)
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
         builder.Configuration["ConnectionStrings:jobs"] = connection.Servers[0].ToString();
         if (key is null)
-            builder.AddRaftQueueClient("jobs", settings => settings.Token = connection.Token);
+            builder.AddRaftQueueClient("jobs", options => options.Token = connection.Token);
         else
             builder.AddKeyedRaftQueueClient(key, settings => settings.Token = connection.Token);
         await using App app = await App.StartAsync(builder, services =>

@@ -18,9 +18,8 @@ public sealed class PrefetchTests(Cluster cluster)
         await using App app = await App.StartAsync(services =>
             services
                 .AddHangfire(config => config.UseRaftQueueStorage(cluster.Options))
-                .AddRaftQueueHangfireServer(
-                    options => (options.Queues, options.WorkerCount) = ([queue], 1),
-                    maxPrefetch: maxPrefetch
+                .AddRaftQueueHangfireServer(options =>
+                    (options.Queues, options.WorkerCount, options.MaxPrefetch) = ([queue], 1, maxPrefetch)
                 )
         );
         JobInfo[] jobs = await Task.WhenAll(ids.Select(id => cluster.WaitForAsync(id, job => job.IsFinished)));

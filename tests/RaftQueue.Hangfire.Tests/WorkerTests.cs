@@ -259,7 +259,13 @@ public sealed class WorkerTests(Cluster cluster)
         {
             services.AddHangfire(config => config.UseStorage(current));
             services.AddHangfireServer((_, options) => App.Configure(options, Key), memory);
-            services.AddRaftQueueHangfireServer((_, options) => App.Configure(options, Key), raftQueue);
+            services.AddRaftQueueHangfireServer(
+                (_, options) =>
+                {
+                    App.Configure(options, Key);
+                    options.Storage = raftQueue;
+                }
+            );
         });
         await _trace.WaitForAsync(2);
         await app.WaitForAsync(BackgroundJob.Enqueue<Jobs>(Key, jobs => jobs.Say(Key, "new")), "Succeeded");

@@ -79,8 +79,8 @@ internal sealed class UnreadResponses(ClusterNode node, Verdict verdict) : IDisp
             {
                 Servers = [node.Address],
                 Token = token,
-                RetryFor = TimeSpan.Zero,
-                WorkerRetryFor = TimeSpan.Zero,
+                MaxRetryDuration = TimeSpan.Zero,
+                MaxWorkerRetryDuration = TimeSpan.Zero,
             }
         );
 

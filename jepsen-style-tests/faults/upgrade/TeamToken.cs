@@ -87,7 +87,7 @@ internal sealed class TeamToken(IReadOnlyList<Uri> servers, int shards, Checks c
             {
                 Servers = nodes,
                 Token = token,
-                RetryFor = Wait.Timeout,
+                MaxRetryDuration = Wait.Timeout,
             }
         );
 

@@ -12,7 +12,7 @@ namespace RaftQueue.Client.Administration;
 /// </summary>
 /// <remarks>
 /// Every request throws a <see cref="RaftQueueException"/> if the token lacks a permission (<c>forbidden</c>), or if no server
-/// responds within <see cref="RaftQueueClientOptions.RetryFor"/>. A request may still take effect after it is cancelled.
+/// responds within <see cref="RaftQueueClientOptions.MaxRetryDuration"/>. A request may still take effect after it is cancelled.
 /// </remarks>
 public class RaftQueueAdministrationClient : IDisposable
 {
@@ -30,7 +30,7 @@ public class RaftQueueAdministrationClient : IDisposable
     /// <summary>Creates a client with its own connections.</summary>
     /// <exception cref="ArgumentException">The options are invalid.</exception>
     public RaftQueueAdministrationClient(RaftQueueClientOptions options)
-        : this(new ApiClient(options ?? throw new ArgumentNullException(nameof(options)))) => _ownsConnections = true;
+        : this(new ApiClient(ClientOptionsRules.Snapshot(options))) => _ownsConnections = true;
 
     /// <summary>Creates a client without connections, for a mock that overrides every method that it needs.</summary>
     protected RaftQueueAdministrationClient() => _api = null!;

@@ -7,10 +7,11 @@ public sealed record BatchHandlerOptions
     /// The maximum number of jobs in one call. The default is 100. <see cref="WorkerOptions.Concurrency"/> counts jobs, so it
     /// must be at least this size, and twice this size allows two full batches at a time.
     /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is less than 1.</exception>
     public int MaxSize
     {
         get;
-        init
+        set
         {
             ArgumentOutOfRangeException.ThrowIfLessThan(value, 1, nameof(MaxSize));
             field = value;
@@ -21,10 +22,11 @@ public sealed record BatchHandlerOptions
     /// How long the first job of a batch waits for further jobs, at most one day. The default is one second. The wait counts
     /// toward the job's timeout.
     /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative or more than a day.</exception>
     public TimeSpan MaxWait
     {
         get;
-        init
+        set
         {
             ArgumentOutOfRangeException.ThrowIfLessThan(value, TimeSpan.Zero, nameof(MaxWait));
             ArgumentOutOfRangeException.ThrowIfGreaterThan(value, TimeSpan.FromDays(1), nameof(MaxWait));

@@ -31,20 +31,21 @@ internal sealed partial class ApiClient : IDisposable
 
     public ApiClient(RaftQueueClientOptions options, GrowingTimeout? requestTimeout = null)
     {
-        if (options.Servers.Count == 0)
-            throw new ArgumentException("At least one server is required.", nameof(options));
         _options = options;
         _requestTimeout = requestTimeout ?? new GrowingTimeout(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(60));
         _servers = [.. options.Servers.Select(ToBaseUri)];
         _preferred = Random.Shared.Next(_servers.Length);
         _probes = new ReadinessProbes(_servers.Length, Probe);
         var connector = new Connector();
-        if (options.Handler is null)
+        if (options.HttpMessageHandler is null)
             _defaultHandler = new RenewableHandler(() => CreateDefaultHandler(options.CertificateAuthorities, connector));
-        _http = new HttpClient(options.Handler ?? _defaultHandler!, disposeHandler: false) { Timeout = Timeout.InfiniteTimeSpan };
+        _http = new HttpClient(options.HttpMessageHandler ?? _defaultHandler!, disposeHandler: false)
+        {
+            Timeout = Timeout.InfiniteTimeSpan,
+        };
         if (options.Token is not null)
             _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", options.Token);
-        if (options.Handler is null)
+        if (options.HttpMessageHandler is null)
             _blocking = Array.ConvertAll(_servers, server => new BlockingTransport(
                 server,
                 _http.DefaultRequestHeaders,
@@ -75,7 +76,7 @@ internal sealed partial class ApiClient : IDisposable
     /// <exception cref="RaftQueueException">The server rejected the request, or the retry period elapsed.</exception>
     public async Task<ApiResponse> SendAsync(ApiRequest request, CancellationToken cancellationToken)
     {
-        TimeSpan retryFor = request.IsWorkerRequest ? _options.WorkerRetryFor : _options.RetryFor;
+        TimeSpan retryFor = request.IsWorkerRequest ? _options.MaxWorkerRetryDuration : _options.MaxRetryDuration;
         long waitEndsAt = Environment.TickCount64 + (long)request.Wait.TotalMilliseconds;
         long? deadline = null;
         ApiResponse? ambiguous = null;
@@ -245,8 +246,8 @@ internal sealed partial class ApiClient : IDisposable
         if (response.Status == 0 && !response.IsUnknown && !lastOfRound)
             return TimeSpan.Zero;
         double maxDelayMs = Math.Min(
-            _options.RetryMax.TotalMilliseconds,
-            _options.RetryBase.TotalMilliseconds * Math.Pow(2, Math.Min(round, 16))
+            _options.MaxRetryDelay.TotalMilliseconds,
+            _options.RetryDelay.TotalMilliseconds * Math.Pow(2, Math.Min(round, 16))
         );
         TimeSpan pause = TimeSpan.FromMilliseconds(maxDelayMs * (0.5 + Random.Shared.NextDouble() / 2));
 

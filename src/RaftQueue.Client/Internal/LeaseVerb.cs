@@ -69,11 +69,11 @@ internal sealed class LeaseVerb<TItem>(
     {
         var results = new LeaseResult[items.Count];
         List<int> pending = [.. Enumerable.Range(0, items.Count)];
-        long deadline = Environment.TickCount64 + (long)options.WorkerRetryFor.TotalMilliseconds;
+        long deadline = Environment.TickCount64 + (long)options.MaxWorkerRetryDuration.TotalMilliseconds;
         for (
-            TimeSpan delay = options.RetryBase;
+            TimeSpan delay = options.RetryDelay;
             pending.Count > 0;
-            delay = delay * 2 < options.RetryMax ? delay * 2 : options.RetryMax
+            delay = delay * 2 < options.MaxRetryDelay ? delay * 2 : options.MaxRetryDelay
         )
         {
             LeaseItems sent = body(pending.Select(i => items[i]));

@@ -22,7 +22,8 @@ public sealed record NewJob : JobSettings
     /// <summary>
     /// Creates a job with this payload. The payload's runtime type determines the serialized properties,
     /// <see cref="JobSettings.Type"/> (see <see cref="JobTypes.NameOf"/>) and the settings of <see cref="JobOptionsAttribute"/>.
-    /// Without options, a payload that has a job type is sent with the <see cref="RaftQueueClientOptions.Json"/> of the client.
+    /// Without options, a payload that has a job type is sent with the <see cref="RaftQueueClientOptions.JsonSerializerOptions"/>
+    /// of the client.
     /// </summary>
     /// <exception cref="NotSupportedException">The value would lose data. The message names the member.</exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]

@@ -4,7 +4,8 @@ namespace RaftQueue.Client.Leases;
 public enum LeaseStatus
 {
     /// <summary>
-    /// The operation may or may not have taken effect. Only returned after the client has retried for <c>WorkerRetryFor</c>.
+    /// The operation may or may not have taken effect. Only returned after the client has retried for
+    /// <c>MaxWorkerRetryDuration</c>.
     /// </summary>
     Unknown,
 
@@ -18,7 +19,7 @@ public enum LeaseStatus
 
     /// <summary>
     /// The operation had no effect and can be retried. It is returned at once if <see cref="LeaseResult.RetryAfter"/> is set, and
-    /// otherwise only after the client has retried for <c>WorkerRetryFor</c>.
+    /// otherwise only after the client has retried for <c>MaxWorkerRetryDuration</c>.
     /// </summary>
     NotApplied,
 

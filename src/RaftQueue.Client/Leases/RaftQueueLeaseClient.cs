@@ -33,7 +33,7 @@ public sealed class RaftQueueLeaseClient : IDisposable
     /// <summary>Creates a client with its own connections.</summary>
     /// <exception cref="ArgumentException">The options are invalid.</exception>
     public RaftQueueLeaseClient(RaftQueueClientOptions options)
-        : this(new ApiClient(options ?? throw new ArgumentNullException(nameof(options))), options) => _ownsConnections = true;
+        : this(new ApiClient(ClientOptionsRules.Snapshot(options)), options with { }) => _ownsConnections = true;
 
     internal RaftQueueLeaseClient(ApiClient api, RaftQueueClientOptions options)
     {
@@ -108,7 +108,7 @@ public sealed class RaftQueueLeaseClient : IDisposable
 
     /// <summary>
     /// Marks jobs as succeeded. Acks that were not applied, or whose outcome is unknown, are retried for up to the client's
-    /// <c>WorkerRetryFor</c> setting.
+    /// <c>MaxWorkerRetryDuration</c> setting.
     /// </summary>
     public Task<IReadOnlyList<LeaseResult>> AckAsync(IReadOnlyList<Ack> acks, CancellationToken cancellationToken = default) =>
         _ack.SendAsync(acks, cancellationToken);

@@ -68,7 +68,7 @@ public sealed partial class RaftQueueClient
     }
 
     /// <inheritdoc cref="JsonText.GetPayloadInfo"/>
-    internal JsonTypeInfo GetPayloadInfo(Type type) => JsonText.GetPayloadInfo(type, _options.Json);
+    internal JsonTypeInfo GetPayloadInfo(Type type) => JsonText.GetPayloadInfo(type, _options.JsonSerializerOptions);
 
     /// <summary>Serializes a value. One that is JSON already needs no metadata from the application.</summary>
     internal JsonText? ToJson<T>(T value) =>
@@ -76,7 +76,7 @@ public sealed partial class RaftQueueClient
         {
             null => null,
             JsonText json => json,
-            _ => JsonText.FromPayload(value, _options.Json),
+            _ => JsonText.FromPayload(value, _options.JsonSerializerOptions),
         };
 
     /// <summary>Creates the job of a call that takes one payload.</summary>
@@ -88,7 +88,11 @@ public sealed partial class RaftQueueClient
         if (payload is EnqueueOptions or CancellationToken)
             throw new ArgumentException($"The payload is missing: its argument has the type {typeof(T).Name}.", nameof(payload));
         if (payload is not NewJob job)
-            return TypedJobs.Create(JsonText.FromPayload(payload, _options.Json), JobTypes.TypeOf(payload), options?.ToJob());
+            return TypedJobs.Create(
+                JsonText.FromPayload(payload, _options.JsonSerializerOptions),
+                JobTypes.TypeOf(payload),
+                options?.ToJob()
+            );
         return options is null ? job : throw new ArgumentException("Set the options on the NewJob itself.", nameof(options));
     }
 

@@ -37,7 +37,8 @@ public sealed partial class RunningJob
     /// </param>
     /// <param name="options">When the step's error is final, such as <c>new() { MaxAttempts = 3 }</c>.</param>
     /// <returns>
-    /// The result as every run sees it: serialized and deserialized with <see cref="RaftQueueClientOptions.Json"/>.
+    /// The result as every run sees it: serialized and deserialized with
+    /// <see cref="RaftQueueClientOptions.JsonSerializerOptions"/>.
     /// </returns>
     /// <exception cref="StepException">The step's error is final, in this run or an earlier one.</exception>
     /// <exception cref="JobInterruptedException">A step has failed and will be retried, or the worker is stopping.</exception>
@@ -85,7 +86,8 @@ public sealed partial class RunningJob
     /// <summary>Returns a cursor, with which a long loop continues where an earlier run of the job stopped.</summary>
     /// <param name="name">Identifies the cursor. It must be unique among the cursors of the run.</param>
     /// <param name="initial">
-    /// The position if no run has advanced the cursor. Positions are serialized with <see cref="RaftQueueClientOptions.Json"/>.
+    /// The position if no run has advanced the cursor. Positions are serialized with
+    /// <see cref="RaftQueueClientOptions.JsonSerializerOptions"/>.
     /// </param>
     /// <exception cref="InvalidOperationException">
     /// The name was used before in this run, or the stored position has another type. The job fails permanently.
@@ -197,7 +199,9 @@ public sealed partial class RunningJob
     /// external job has finished, the handler runs again from its start, and the call returns that job.
     /// </summary>
     /// <param name="name">Identifies the wait. It must be unique among the waits of the run.</param>
-    /// <param name="id">The id from <see cref="CreateExternalAsync(string, TimeSpan?, EnqueueOptions?, bool)"/>. It must be the same in every run.</param>
+    /// <param name="id">
+    /// The id from <see cref="CreateExternalAsync(string, TimeSpan?, EnqueueOptions?, bool)"/>. It must be the same in every run.
+    /// </param>
     /// <returns>
     /// The external job with its result. Its state is <see cref="JobState.Succeeded"/>, <see cref="JobState.Dead"/> after an
     /// error or a timeout, or <see cref="JobState.Cancelled"/>.

@@ -7,7 +7,7 @@ namespace RaftQueue.Client.Workers;
 /// </summary>
 /// <remarks>
 /// Leases are received and extended on dedicated threads, so handlers that exhaust the thread pool do not lose them, unless the
-/// client has a custom <see cref="RaftQueueClientOptions.Handler"/>.
+/// client has a custom <see cref="RaftQueueClientOptions.HttpMessageHandler"/>.
 /// </remarks>
 public sealed class Worker
 {
@@ -20,14 +20,15 @@ public sealed class Worker
     private readonly WorkerOptions _options;
     private readonly JobHandler _handler;
 
+    /// <summary>Creates a worker that passes one job to each call of its handler.</summary>
+    /// <exception cref="ArgumentException">An option is invalid. The message names it.</exception>
     public Worker(RaftQueueClient client, WorkerOptions options, JobHandler handler)
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(handler);
-        ArgumentOutOfRangeException.ThrowIfLessThan(options.Concurrency, 1, nameof(options));
-        ArgumentOutOfRangeException.ThrowIfNegative(options.MaxPrefetch, nameof(options));
-        ArgumentOutOfRangeException.ThrowIfLessThan(options.PullAhead ?? TimeSpan.Zero, TimeSpan.Zero, nameof(options));
+        if (options.FindErrors().FirstOrDefault() is { } error)
+            throw new ArgumentException($"{error}.", nameof(options));
         _client = client;
         _options = options with { }; // The copy identifies this worker's jobs.
         _handler = handler;
@@ -89,7 +90,7 @@ public sealed class Worker
     private static JobHandler ToJobHandler(BatchHandlerOptions batchOptions, BatchHandler handler)
     {
         ArgumentNullException.ThrowIfNull(handler);
-        var batcher = new JobBatcher<BatchItem>(batchOptions, async (items, cancellationToken) =>
+        var batcher = new JobBatcher<BatchItem>(batchOptions with { }, async (items, cancellationToken) =>
         {
             IReadOnlyList<JobOutcome> outcomes = await handler([.. items.Select(item => item.RunningJob)], cancellationToken)
                 .ConfigureAwait(false);

@@ -1,16 +1,16 @@
 namespace RaftQueue.Client.Workers;
 
-/// <summary>Configures a <see cref="Worker"/>.</summary>
+/// <summary>Configures a <see cref="Worker"/>, which copies the options when it is created.</summary>
 public sealed record WorkerOptions
 {
     internal const int DefaultConcurrency = 10;
 
-    private readonly int? _concurrency;
+    private int? _concurrency;
 
     /// <summary>
     /// The queues to lease from, either in strict priority order or with weights. See <see cref="LeaseRequest"/>.
     /// </summary>
-    public required IReadOnlyList<string> Queues { get; init; }
+    public IReadOnlyList<string> Queues { get; set; } = [];
 
     /// <summary>
     /// The maximum number of jobs that run concurrently. The default is 10, or the size of a batch if that is more.
@@ -18,51 +18,52 @@ public sealed record WorkerOptions
     public int Concurrency
     {
         get => _concurrency ?? DefaultConcurrency;
-        init => _concurrency = value;
+        set => _concurrency = value;
     }
 
     /// <summary>
     /// The maximum number of leased jobs that wait in the worker for a free slot, or 0 to turn prefetching off. The worker holds
     /// only as many as it expects to start within 50 ms, and releases those that have not started after 100 ms. A crash costs the
     /// waiting jobs one attempt, but never their last. A worker with weighted queues or <see cref="MaxJobs"/> does not prefetch.
+    /// The default is 200.
     /// </summary>
-    public int MaxPrefetch { get; init; } = 200;
+    public int MaxPrefetch { get; set; } = 200;
 
     /// <summary>
     /// If no job is due, runs the jobs that are scheduled within this time early, earliest first. A job that reschedules itself
     /// within this time runs again at once, so keep it well below the shortest such period.
     /// </summary>
-    public TimeSpan? PullAhead { get; init; }
+    public TimeSpan? PullAhead { get; set; }
 
     /// <summary>
-    /// The lease duration, or null to use the queue's setting. The worker extends a lease at intervals of a third of this
-    /// duration.
+    /// How long a job stays leased if its worker crashes, from 100 ms to 12 hours, or null to use the queue's setting. The worker
+    /// extends a lease at intervals of a third of this duration.
     /// </summary>
-    public TimeSpan? Lease { get; init; }
+    public TimeSpan? LeaseDuration { get; set; }
 
     /// <summary>
-    /// How long each lease request waits on the server for a job. With the default, a request on a dead connection times out
-    /// early enough for its repetition to recover a lease of 30 seconds.
+    /// How long each lease request waits on the server for a job, at most a minute. With the default of 10 seconds, a request on
+    /// a dead connection times out early enough for its repetition to recover a lease of 30 seconds.
     /// </summary>
-    public TimeSpan Wait { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan MaxWaitTime { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The worker name that is recorded in each job's attempts. Defaults to the host name and process id.</summary>
-    public string Name { get; init; } = $"{Environment.MachineName}-{Environment.ProcessId}";
+    public string Name { get; set; } = $"{Environment.MachineName}-{Environment.ProcessId}";
 
     /// <summary>
     /// Whether to stop when no job is ready or running. The worker waits for jobs that are held back by a rate or concurrency
     /// limit, provided that its token has the <c>read</c> role. It does not wait for jobs in a paused queue.
     /// </summary>
-    public bool StopWhenEmpty { get; init; }
+    public bool StopWhenEmpty { get; set; }
 
     /// <summary>The number of jobs after which the worker stops, or null for no limit.</summary>
-    public long? MaxJobs { get; init; }
+    public long? MaxJobs { get; set; }
 
     /// <summary>
     /// Called for each finished job, with the server's response. Must not throw, and should not block, because it may run on the
     /// thread that leases jobs. The next job may already have started.
     /// </summary>
-    public Action<RunningJob, JobOutcome, LeaseResult>? OnFinished { get; init; }
+    public Action<RunningJob, JobOutcome, LeaseResult>? OnFinished { get; set; }
 
     /// <summary>
     /// Called when a request fails after all retries, when a queue's finished jobs start to wait for a quota, and when a job
@@ -71,35 +72,53 @@ public sealed record WorkerOptions
     /// job of a queue that is left for a newer worker because of its resume state (<c>unknown_state</c>). The worker
     /// keeps running. Must not throw, and must not block, because it may run on the thread that extends leases.
     /// </summary>
-    public Action<RaftQueueException>? OnError { get; init; }
+    public Action<RaftQueueException>? OnError { get; set; }
 
     /// <summary>
     /// Called after each lease request with its error, or with null on success. If this is set, a worker whose requests are
     /// rejected keeps retrying with backoff instead of stopping. It also receives an error that ends the leasing.
     /// </summary>
-    internal Action<Exception?>? OnLeaseRequest { get; init; }
+    internal Action<Exception?>? OnLeaseRequest { get; set; }
 
     /// <summary>While this returns true, the worker reports outcomes but starts no lease request. Must not block.</summary>
-    internal Func<bool>? IsPaused { get; init; }
+    internal Func<bool>? IsPaused { get; set; }
 
     /// <summary>Overrides the interval between lease extensions, for tests that must not depend on the lease duration.</summary>
-    internal TimeSpan? ExtendInterval { get; init; }
+    internal TimeSpan? ExtendInterval { get; set; }
 
     /// <summary>
     /// How often a running job is checked for new progress and log lines. Jobs that finish sooner never send a progress update.
     /// </summary>
-    internal TimeSpan ProgressInterval { get; init; } = TimeSpan.FromSeconds(1);
+    internal TimeSpan ProgressInterval { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>False if no application code runs in this process, so that a job cannot be the cause of a crash.</summary>
-    internal bool SeparatesSuspects { get; init; } = true;
+    internal bool SeparatesSuspects { get; set; } = true;
 
     /// <summary>True if the handler defines the format of the resume state, instead of using steps.</summary>
-    internal bool AcceptsAnyState { get; init; }
+    internal bool AcceptsAnyState { get; set; }
 
     /// <summary>The host's own token, which a handler may observe instead of the one that it receives.</summary>
-    internal CancellationToken HostStopping { get; init; }
+    internal CancellationToken HostStopping { get; set; }
 
     internal bool HasConcurrency => _concurrency is not null;
+
+    internal IEnumerable<string> FindErrors()
+    {
+        if (Queues is not { Count: > 0 })
+            yield return "Queues must contain at least one queue";
+        if (Concurrency < 1)
+            yield return "Concurrency must be at least 1";
+        if (MaxPrefetch < 0)
+            yield return "MaxPrefetch must not be negative";
+        if (PullAhead < TimeSpan.Zero)
+            yield return "PullAhead must not be negative";
+        if (LeaseDuration < TimeSpan.FromMilliseconds(100) || LeaseDuration > TimeSpan.FromHours(12))
+            yield return "LeaseDuration must be between 100 ms and 12 hours";
+        if (MaxWaitTime < TimeSpan.Zero || MaxWaitTime > TimeSpan.FromMinutes(1))
+            yield return "MaxWaitTime must be between zero and one minute";
+        if (Name?.EnumerateRunes().Count() is 0 or > 256)
+            yield return "The worker's name must have 1 to 256 characters";
+    }
 
     internal void RequireRoomFor(int batchSize)
     {

@@ -38,7 +38,7 @@ internal static class ClientRegistry
         (clientName is null ? services.GetService<RaftQueueClient>() : services.GetKeyedService<RaftQueueClient>(clientName))
         ?? throw new InvalidOperationException(
             clientName is null
-                ? "No default RaftQueueClient is registered. Call AddRaftQueueClient, or pass the clientName of a keyed client."
+                ? "No default RaftQueueClient is registered. Call AddRaftQueueClient, or set ClientName to a keyed client's key."
                 : $"No client has the key \"{clientName}\". Call AddKeyedRaftQueueClient(\"{clientName}\")."
         );
 

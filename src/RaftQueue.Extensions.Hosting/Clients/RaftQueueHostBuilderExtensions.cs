@@ -16,53 +16,53 @@ public static class RaftQueueHostBuilderExtensions
     /// </summary>
     /// <remarks>
     /// Later sources override earlier ones: the section <c>Aspire:RaftQueue:Client</c>, its subsection <paramref name="name"/>,
-    /// the connection string, and <paramref name="configureSettings"/>. A connection string is a list of addresses, such as
+    /// the connection string, and <paramref name="configure"/>. A connection string is a list of addresses, such as
     /// <c>http://a:8001,http://b:8001</c>, or a list of settings, such as <c>Servers=http://a:8001;Token=secret</c>.
     /// </remarks>
     /// <param name="builder">The application's builder.</param>
     /// <param name="name">The name of the connection string in the section <c>ConnectionStrings</c>.</param>
-    /// <param name="configureSettings">Changes the settings after they have been read from configuration.</param>
+    /// <param name="configure">Changes the settings after they have been read from configuration.</param>
     /// <exception cref="InvalidOperationException">The client is already registered.</exception>
     public static IHostApplicationBuilder AddRaftQueueClient(
         this IHostApplicationBuilder builder,
         string name,
-        Action<RaftQueueClientSettings>? configureSettings = null
-    ) => Add(builder, name, clientName: null, configureSettings);
+        Action<RaftQueueClientOptions>? configure = null
+    ) => Add(builder, name, clientName: null, configure);
 
     /// <summary>
     /// Registers a <see cref="RaftQueueClient"/> as a keyed service, with <paramref name="name"/> as its key. Inject it with
-    /// <c>[FromKeyedServices(name)]</c>, and pass the name as <c>clientName</c> to bind a handler or schedule to it.
+    /// <c>[FromKeyedServices(name)]</c>, and set the name as <c>ClientName</c> to bind a handler or schedule to it.
     /// </summary>
     /// <inheritdoc cref="AddRaftQueueClient"/>
     public static IHostApplicationBuilder AddKeyedRaftQueueClient(
         this IHostApplicationBuilder builder,
         string name,
-        Action<RaftQueueClientSettings>? configureSettings = null
-    ) => Add(builder, name, clientName: name, configureSettings);
+        Action<RaftQueueClientOptions>? configure = null
+    ) => Add(builder, name, clientName: name, configure);
 
     private static IHostApplicationBuilder Add(
         IHostApplicationBuilder builder,
         string name,
         string? clientName,
-        Action<RaftQueueClientSettings>? configureSettings
+        Action<RaftQueueClientOptions>? configure
     )
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         IServiceCollection services = builder.Services;
         string optionsName = clientName ?? Options.Options.DefaultName;
-        ClientRegistry.Add(services, clientName, provider => ToOptions(Settings(provider)));
+        ClientRegistry.Add(services, clientName, Settings);
 
         // The settings are read when the host starts, so that they include sources that are added after this call.
         services
-            .AddOptions<RaftQueueClientSettings>(optionsName)
+            .AddOptions<RaftQueueClientOptions>(optionsName)
             .Configure(settings =>
             {
                 SettingsReader.Read(builder.Configuration, name, settings);
-                configureSettings?.Invoke(settings);
+                configure?.Invoke(settings);
             })
             .ValidateOnStart();
-        services.AddSingleton<IValidateOptions<RaftQueueClientSettings>>(provider => new SettingsValidator(
+        services.AddSingleton<IValidateOptions<RaftQueueClientOptions>>(provider => new SettingsValidator(
             optionsName,
             name,
             connects: !ClientRegistry.IsReplaced(provider)
@@ -99,24 +99,7 @@ public static class RaftQueueHostBuilderExtensions
         );
         return builder;
 
-        RaftQueueClientSettings Settings(IServiceProvider provider) =>
-            provider.GetRequiredService<IOptionsMonitor<RaftQueueClientSettings>>().Get(optionsName);
+        RaftQueueClientOptions Settings(IServiceProvider provider) =>
+            provider.GetRequiredService<IOptionsMonitor<RaftQueueClientOptions>>().Get(optionsName);
     }
-
-    private static RaftQueueClientOptions ToOptions(RaftQueueClientSettings settings) =>
-        new()
-        {
-            Servers = settings.Servers,
-            Token = settings.Token,
-            CertificateAuthorities = settings.CertificateAuthorityFile is { } file
-                ? SettingsValidator.ReadAuthorities(file)
-                : null,
-            Source = settings.Source,
-            RequestTimeout = settings.RequestTimeout,
-            RetryFor = settings.RetryFor,
-            WorkerRetryFor = settings.WorkerRetryFor,
-            Json = settings.Json,
-            MaxBatchBytes = settings.MaxBatchBytes,
-            Handler = settings.Handler,
-        };
 }

@@ -1,6 +1,6 @@
-using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using RaftQueue.Client;
+using static RaftQueue.Extensions.Hosting.OptionsReader<RaftQueue.Client.RaftQueueClientOptions>;
 
 namespace RaftQueue.Extensions.Hosting;
 
@@ -11,9 +11,8 @@ namespace RaftQueue.Extensions.Hosting;
 internal static class SettingsReader
 {
     public const string SectionName = "Aspire:RaftQueue:Client";
-    public const string ServersRule = "must be http or https addresses without credentials or a query, separated by commas";
 
-    private const string Servers = nameof(RaftQueueClientSettings.Servers);
+    private const string Servers = nameof(RaftQueueClientOptions.Servers);
     private const string ConnectionString = "ConnectionString";
 
     private static readonly Dictionary<string, Setter> Setters = new(StringComparer.OrdinalIgnoreCase)
@@ -23,20 +22,19 @@ internal static class SettingsReader
         ["CertificateAuthorityFile"] = Text((settings, value) => settings.CertificateAuthorityFile = value),
         ["Source"] = Text((settings, value) => settings.Source = value),
         ["RequestTimeout"] = Duration((settings, value) => settings.RequestTimeout = value),
-        ["RetryFor"] = Duration((settings, value) => settings.RetryFor = value),
-        ["WorkerRetryFor"] = Duration((settings, value) => settings.WorkerRetryFor = value),
+        ["MaxRetryDuration"] = Duration((settings, value) => settings.MaxRetryDuration = value),
+        ["MaxWorkerRetryDuration"] = Duration((settings, value) => settings.MaxWorkerRetryDuration = value),
+        ["RetryDelay"] = Duration((settings, value) => settings.RetryDelay = value),
+        ["MaxRetryDelay"] = Duration((settings, value) => settings.MaxRetryDelay = value),
         ["DisableHealthChecks"] = Flag((settings, value) => settings.DisableHealthChecks = value),
         ["DisableTracing"] = Flag((settings, value) => settings.DisableTracing = value),
         ["DisableMetrics"] = Flag((settings, value) => settings.DisableMetrics = value),
     };
 
-    /// <summary>Sets a property from text. Returns the rule that the text violates, or null.</summary>
-    private delegate string? Setter(RaftQueueClientSettings settings, string text);
-
     private static string KnownNames => $"The settings are {string.Join(", ", Setters.Keys)}.";
 
     /// <summary>Applies the common section, the subsection with the client's name, and the connection string.</summary>
-    public static void Read(IConfiguration configuration, string name, RaftQueueClientSettings settings)
+    public static void Read(IConfiguration configuration, string name, RaftQueueClientOptions settings)
     {
         IConfigurationSection common = configuration.GetSection(SectionName);
         ILookup<bool, IConfigurationSection> children = common.GetChildren().ToLookup(IsSubsection);
@@ -45,7 +43,7 @@ internal static class SettingsReader
         {
             // The subsections of other clients are checked too, because a misspelled list looks like one.
             bool isOwn = subsection.Key.Equals(name, StringComparison.OrdinalIgnoreCase);
-            RaftQueueClientSettings target = isOwn ? settings : new();
+            RaftQueueClientOptions target = isOwn ? settings : new();
             ReadKeys(subsection.GetChildren(), target);
             if (!isOwn)
                 settings.Errors.AddRange(target.Errors);
@@ -58,7 +56,7 @@ internal static class SettingsReader
     private static bool IsSubsection(IConfigurationSection child) =>
         !Setters.ContainsKey(child.Key) && string.IsNullOrEmpty(child.Value) && child.GetChildren().Any();
 
-    private static void ReadKeys(IEnumerable<IConfigurationSection> keys, RaftQueueClientSettings settings)
+    private static void ReadKeys(IEnumerable<IConfigurationSection> keys, RaftQueueClientOptions settings)
     {
         // The connection string is read last, as the one in ConnectionStrings is.
         foreach (IConfigurationSection key in keys.OrderBy(key => Is(key, ConnectionString)))
@@ -78,7 +76,7 @@ internal static class SettingsReader
     private static bool Is(IConfigurationSection key, string name) => key.Key.Equals(name, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Reads <c>Key=Value</c> pairs, separated by semicolons. A leading list of addresses needs no key.</summary>
-    private static void ReadConnectionString(string path, string text, RaftQueueClientSettings settings)
+    private static void ReadConnectionString(string path, string text, RaftQueueClientOptions settings)
     {
         HashSet<string> seen = new(StringComparer.OrdinalIgnoreCase);
         foreach ((int index, string part) in Split(text, ';').Index())
@@ -95,47 +93,18 @@ internal static class SettingsReader
         }
     }
 
-    public static bool IsServer(Uri? server) =>
-        server is { IsAbsoluteUri: true, Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" };
-
     private static string[] Split(string text, char separator) =>
         text.Split(separator, StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
-    private static string? SetServers(RaftQueueClientSettings settings, string text)
+    private static string? SetServers(RaftQueueClientOptions settings, string text)
     {
         Uri?[] servers =
         [
             .. Split(text, ',').Select(server => Uri.TryCreate(server, UriKind.Absolute, out Uri? uri) ? uri : null),
         ];
-        if (!servers.All(IsServer))
-            return ServersRule;
+        if (!servers.All(ClientOptionsRules.IsServer))
+            return $"{ClientOptionsRules.ServersRule}, separated by commas";
         settings.Servers = [.. servers.OfType<Uri>()];
         return null;
     }
-
-    private static Setter Text(Action<RaftQueueClientSettings, string?> set) =>
-        (settings, text) =>
-        {
-            set(settings, text.Length == 0 ? null : text);
-            return null;
-        };
-
-    private static Setter Duration(Action<RaftQueueClientSettings, TimeSpan> set) =>
-        (settings, text) =>
-        {
-            // TimeSpan would read "30" as days, and "00:30" as minutes.
-            if (text.AsSpan().Count(':') != 2 || !TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out TimeSpan value))
-                return "must be a duration such as 00:00:30";
-            set(settings, value);
-            return null;
-        };
-
-    private static Setter Flag(Action<RaftQueueClientSettings, bool> set) =>
-        (settings, text) =>
-        {
-            if (!bool.TryParse(text, out bool value))
-                return "must be true or false";
-            set(settings, value);
-            return null;
-        };
 }

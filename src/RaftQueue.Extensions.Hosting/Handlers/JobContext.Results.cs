@@ -10,7 +10,8 @@ public partial class JobContext
     /// implement <see cref="IJobHandler{TJob, TResult}"/> and return their result.
     /// </summary>
     /// <param name="result">
-    /// The value, which is serialized with <see cref="RaftQueueClientOptions.Json"/>. If it exceeds 1 MiB, the job is dead.
+    /// The value, which is serialized with <see cref="RaftQueueClientOptions.JsonSerializerOptions"/>. If it exceeds 1 MiB, the
+    /// job is dead.
     /// </param>
     /// <exception cref="PermanentFailureException">The value cannot be serialized, or would lose data.</exception>
     public void SetResult<T>(T result)
@@ -34,8 +35,9 @@ public partial class JobContext
     public IReadOnlyList<T?> GetDependencyResults<T>() => [.. Job.Dependencies.Select(GetDependencyResult<T>)];
 
     /// <summary>
-    /// Deserializes the result of a dependency, a child job or an event with <see cref="RaftQueueClientOptions.Json"/>. The
-    /// result is null for a job that failed or has no result, so read numbers as <c>int?</c> if that is possible.
+    /// Deserializes the result of a dependency, a child job or an event with
+    /// <see cref="RaftQueueClientOptions.JsonSerializerOptions"/>. The result is null for a job that failed or has no result, so
+    /// read numbers as <c>int?</c> if that is possible.
     /// </summary>
     /// <exception cref="JsonException">
     /// A result is not compatible with the type, or is missing and the type is not nullable.

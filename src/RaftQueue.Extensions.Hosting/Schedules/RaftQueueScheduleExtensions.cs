@@ -16,11 +16,9 @@ public static class RaftQueueScheduleExtensions
     /// </remarks>
     /// <param name="services">The service collection, in which a client must also be registered.</param>
     /// <param name="name">The schedule's name, which is unique in the cluster.</param>
-    /// <param name="payload">The payload of each job.</param>
+    /// <param name="payload">The payload of each job, or a <see cref="NewJob"/> with its own settings.</param>
     /// <param name="cron">The cron expression. See <see cref="NewSchedule.Cron"/>.</param>
-    /// <param name="configure">Customizes the schedule: <c>schedule => schedule with { TimeZone = "Europe/Berlin" }</c>.</param>
-    /// <param name="queue">The queue name. The default is the queue that the payload's type declares.</param>
-    /// <param name="clientName">The name of the keyed client that stores the schedule, or null for the default client.</param>
+    /// <param name="configure">Sets the options: <c>options => options.TimeZone = "Europe/Berlin"</c>.</param>
     /// <exception cref="ArgumentException">The queue name is invalid, or there is none.</exception>
     /// <exception cref="InvalidOperationException">A schedule with this name is already declared for the client.</exception>
     public static IServiceCollection AddJobSchedule<TJob>(
@@ -28,30 +26,26 @@ public static class RaftQueueScheduleExtensions
         string name,
         TJob payload,
         string cron,
-        Func<NewSchedule, NewSchedule>? configure = null,
-        string? queue = null,
-        string? clientName = null
+        Action<JobScheduleOptions>? configure = null
     )
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(cron);
-        return Add(services, name, payload, new NewSchedule(QueueOf(payload, queue)) { Cron = cron }, configure, clientName);
+        return Add(services, name, payload, cron, every: null, configure);
     }
 
     /// <summary>Declares a schedule that enqueues a job at a fixed interval of at least a second.</summary>
-    /// <inheritdoc
-    ///   cref="AddJobSchedule{T}(IServiceCollection, string, T, string, Func{NewSchedule, NewSchedule}?, string?, string?)"/>
+    /// <inheritdoc cref="AddJobSchedule{T}(IServiceCollection, string, T, string, Action{JobScheduleOptions}?)"/>
+    /// <exception cref="ArgumentOutOfRangeException">The interval is less than a second.</exception>
     public static IServiceCollection AddJobSchedule<TJob>(
         this IServiceCollection services,
         string name,
         TJob payload,
         TimeSpan every,
-        Func<NewSchedule, NewSchedule>? configure = null,
-        string? queue = null,
-        string? clientName = null
+        Action<JobScheduleOptions>? configure = null
     )
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(every, TimeSpan.FromSeconds(1));
-        return Add(services, name, payload, new NewSchedule(QueueOf(payload, queue)) { Every = every }, configure, clientName);
+        return Add(services, name, payload, cron: null, every, configure);
     }
 
     private static string QueueOf<TJob>(TJob payload, string? queue)
@@ -65,23 +59,40 @@ public static class RaftQueueScheduleExtensions
         IServiceCollection services,
         string name,
         TJob payload,
-        NewSchedule timing,
-        Func<NewSchedule, NewSchedule>? configure,
-        string? clientName
+        string? cron,
+        TimeSpan? every,
+        Action<JobScheduleOptions>? configure
     )
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        var options = new JobScheduleOptions();
+        configure?.Invoke(options);
+        if (cron is null && options is not { TimeZone: null, DayMatch: null })
+            throw new ArgumentException("TimeZone and DayMatch apply only to a cron expression.", nameof(configure));
+        string? clientName = options.ClientName;
+        var timing = new NewSchedule(QueueOf(payload, options.Queue))
+        {
+            Cron = cron,
+            Every = every,
+            TimeZone = options.TimeZone,
+            DayMatch = options.DayMatch,
+            Missed = options.Missed,
+            Overlap = options.Overlap,
+        };
         if (
             services.Any(service =>
                 service.ImplementationInstance is DeclaredSchedule other && other.Name == name && other.ClientName == clientName
             )
         )
             throw new InvalidOperationException($"The schedule \"{name}\" is declared twice.");
-        services.AddSingleton(new DeclaredSchedule(name, clientName, client =>
-            {
-                NewSchedule schedule = timing with { Job = client.ToJob(payload, options: null) with { Queue = null } };
-                return configure?.Invoke(schedule) ?? schedule;
-            }));
+        services.AddSingleton(
+            new DeclaredSchedule(name, clientName, client =>
+                timing with
+                {
+                    Job = client.ToJob(payload, options: null) with { Queue = null },
+                }
+            )
+        );
         return services.AddLogging().AddHostedService<ScheduleWriter>();
     }
 }

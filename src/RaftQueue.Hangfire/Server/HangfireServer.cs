@@ -51,11 +51,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
             );
     }
 
-    /// <summary>The lease duration, or null to use each queue's setting.</summary>
-    public TimeSpan? Lease { get; init; }
-
-    /// <summary>The limit of prefetched jobs, or null for the worker's default.</summary>
-    public int? MaxPrefetch { get; init; }
+    public required WorkerOptions WorkerOptions { get; init; }
 
     private string QueueNames => string.Join(", ", _options.Queues);
 
@@ -126,19 +122,15 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
 
     private async Task RunAsync(CancellationToken stop, CancellationToken abort)
     {
-        var options = new WorkerOptions
+        WorkerOptions options = WorkerOptions with
         {
-            Queues = _options.Queues,
-            Concurrency = _options.WorkerCount,
             Name = _executor.ServerId,
-            Lease = Lease,
             // The worker detects a deleted job from the response to a lease extension.
             ExtendInterval = _options.CancellationCheckInterval > TimeSpan.Zero ? _options.CancellationCheckInterval : null,
             OnError = LogError,
             OnFinished = OnFinished,
             OnLeaseRequest = TrackHealth,
         };
-        options = options with { MaxPrefetch = MaxPrefetch ?? options.MaxPrefetch };
         _logger.LogInformation("Processing queues {Queues} with {Workers} workers", QueueNames, options.Concurrency);
         JobHandler handler = _storage.Leases.Track(_executor.ServerId, HandleAsync);
         while (!stop.IsCancellationRequested)

@@ -98,7 +98,7 @@ internal sealed class ClientSettings
         return new RaftQueueClient(
             options with
             {
-                RetryFor = RestartTime,
+                MaxRetryDuration = RestartTime,
                 OnNoResponse = error => ReportNoResponse(options.Servers, error),
             }
         );
@@ -109,7 +109,7 @@ internal sealed class ClientSettings
 
     /// <summary>Creates a client for a single node. It neither retries nor reports a missing response.</summary>
     public RaftQueueClient ConnectTo(Uri server, ParseResult parsed) =>
-        new(Options([server], parsed) with { RequestTimeout = TimeSpan.FromSeconds(1), RetryFor = TimeSpan.Zero });
+        new(Options([server], parsed) with { RequestTimeout = TimeSpan.FromSeconds(1), MaxRetryDuration = TimeSpan.Zero });
 
     private RaftQueueClientOptions Options(IReadOnlyList<Uri> servers, ParseResult parsed) =>
         new()
@@ -129,6 +129,8 @@ internal sealed class ClientSettings
     public string? Token(ParseResult parsed)
     {
         (string? token, string source) = parsed.GetValue(_token) is { } option ? (option, "--token") : TokenFromEnvironment();
+        if (token is "")
+            return null;
         return token is null || token.All(static character => character is > ' ' and <= '~')
             ? token
             : throw new UsageException($"{source} must contain only printable ASCII characters and no spaces.");
@@ -202,7 +204,7 @@ internal sealed class ClientSettings
         var servers = new List<Uri>();
         foreach (string part in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
-            if (!Uri.TryCreate(part, UriKind.Absolute, out Uri? uri) || uri.Scheme is not ("http" or "https"))
+            if (!Uri.TryCreate(part, UriKind.Absolute, out Uri? uri) || !ClientOptionsRules.IsServer(uri))
             {
                 throw new UsageException($"--server is \"{part}\"; expected comma-separated URLs such as http://127.0.0.1:8001.");
             }

@@ -16,7 +16,7 @@ public sealed partial class RelayTests(TokenCluster cluster) : IClassFixture<Tok
         {
             Servers = [cluster.Http(1), cluster.Http(2), cluster.Http(3)],
             Token = cluster.Token,
-            RetryFor = Run.DefaultTimeout,
+            MaxRetryDuration = Run.DefaultTimeout,
         }
     );
 

@@ -26,7 +26,7 @@ public sealed class ClientTelemetryTests
         using var metrics = new Names<Metric>(metric => metric.Name);
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings());
         builder.Configuration["ConnectionStrings:queue"] = $"http://a:1;{setting}";
-        builder.AddRaftQueueClient("queue", settings => settings.Handler = server);
+        builder.AddRaftQueueClient("queue", options => options.HttpMessageHandler = server);
         builder
             .Services.AddOpenTelemetry()
             .WithTracing(traces => traces.AddProcessor(new SimpleActivityExportProcessor(spans)))

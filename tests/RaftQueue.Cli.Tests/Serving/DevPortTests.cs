@@ -78,7 +78,11 @@ public sealed class DevPortTests : IDisposable
                 Assert.Fail($"dev exited: {await dev.StandardError.ReadToEndAsync()}");
             _ = dev.StandardOutput.ReadToEndAsync();
             using var client = new RaftQueueClient(
-                new RaftQueueClientOptions { Servers = [new Uri($"http://127.0.0.1:{port}")], RetryFor = Run.DefaultTimeout }
+                new RaftQueueClientOptions
+                {
+                    Servers = [new Uri($"http://127.0.0.1:{port}")],
+                    MaxRetryDuration = Run.DefaultTimeout,
+                }
             );
             await use(client);
         }

@@ -89,7 +89,7 @@ public sealed class SecuredNode : IAsyncLifetime
             Servers = [Address],
             Token = token,
             CertificateAuthorities = authorities,
-            RetryFor = Run.DefaultTimeout,
+            MaxRetryDuration = Run.DefaultTimeout,
         };
     }
 

@@ -97,7 +97,7 @@ public sealed class BlockingCallTests : IDisposable
             {
                 Servers = [new Uri($"http://{_listener.LocalEndpoint}")],
                 RequestTimeout = TimeSpan.FromSeconds(1),
-                RetryFor = TimeSpan.FromMinutes(1),
+                MaxRetryDuration = TimeSpan.FromMinutes(1),
             }
         );
         await Task.WhenAll(SendAsync(waitSeconds: 60), SendAsync(waitSeconds: 60));
@@ -134,8 +134,8 @@ public sealed class BlockingCallTests : IDisposable
             {
                 Servers = [new Uri($"http://{_listener.LocalEndpoint}")],
                 RequestTimeout = TimeSpan.FromMinutes(5),
-                RetryFor = retryFor ?? TimeSpan.FromMinutes(1),
-                RetryMax = TimeSpan.FromMilliseconds(2),
+                MaxRetryDuration = retryFor ?? TimeSpan.FromMinutes(1),
+                MaxRetryDelay = TimeSpan.FromMilliseconds(2),
             }
         );
     }

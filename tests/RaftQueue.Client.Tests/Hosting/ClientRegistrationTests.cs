@@ -16,27 +16,27 @@ public sealed class ClientRegistrationTests
     public void EachSourceOverridesTheEarlierOnes()
     {
         HostApplicationBuilder builder = Builder(
-            (Section + "RetryFor", "00:00:01"),
-            (Section + "WorkerRetryFor", "00:00:01"),
+            (Section + "MaxRetryDuration", "00:00:01"),
+            (Section + "MaxWorkerRetryDuration", "00:00:01"),
             (Section + "Token", "common"),
             (Section + "Servers:0", "http://common:1"),
-            (Section + "queue:WorkerRetryFor", "00:00:02"),
+            (Section + "queue:MaxWorkerRetryDuration", "00:00:02"),
             (Section + "queue:Token", "named"),
-            (Section + "other:RetryFor", "00:00:09"),
+            (Section + "other:MaxRetryDuration", "00:00:09"),
             (Connection, "Servers=http://a:1, https://b:2; token=ab==; Source=string;")
         );
-        builder.AddRaftQueueClient("queue", settings => settings.Source += " and code").AddKeyedRaftQueueClient("other");
+        builder.AddRaftQueueClient("queue", options => options.Source += " and code").AddKeyedRaftQueueClient("other");
         using IHost host = builder.Build();
-        var options = host.Services.GetRequiredService<IOptionsMonitor<RaftQueueClientSettings>>();
-        (RaftQueueClientSettings queue, RaftQueueClientSettings other) = (options.CurrentValue, options.Get("other"));
+        var options = host.Services.GetRequiredService<IOptionsMonitor<RaftQueueClientOptions>>();
+        (RaftQueueClientOptions queue, RaftQueueClientOptions other) = (options.CurrentValue, options.Get("other"));
         Assert.Equal([new Uri("http://a:1"), new Uri("https://b:2")], queue.Servers);
         Assert.Equal(
             (1, 2, "ab==", "string and code"),
-            (queue.RetryFor.Seconds, queue.WorkerRetryFor.Seconds, queue.Token, queue.Source)
+            (queue.MaxRetryDuration.Seconds, queue.MaxWorkerRetryDuration.Seconds, queue.Token, queue.Source)
         );
         Assert.Equal(
             (9, "common", new Uri("http://common:1")),
-            (other.RetryFor.Seconds, other.Token, Assert.Single(other.Servers))
+            (other.MaxRetryDuration.Seconds, other.Token, Assert.Single(other.Servers))
         );
     }
 
@@ -48,7 +48,7 @@ public sealed class ClientRegistrationTests
     {
         HostApplicationBuilder builder = Builder((key, value));
         using var handler = new RecordingHandler();
-        builder.AddRaftQueueClient("queue", settings => settings.Handler = handler);
+        builder.AddRaftQueueClient("queue", options => options.HttpMessageHandler = handler);
         using IHost host = builder.Build();
         await host.Services.GetRequiredService<RaftQueueClient>().Administration.GetSchedulesAsync();
         Assert.Equal(("a:1", authorization), handler.Seen);
@@ -70,7 +70,7 @@ public sealed class ClientRegistrationTests
     [InlineData(Section + "queue:Tokn", Secret, Section + "queue:Tokn is not a setting")]
     [InlineData(Section + "Server:0", "http://a:1", Section + "Server:0 is not a setting")]
     [InlineData(Section + "Token:Value", Secret, Section + "Token must be a value")]
-    [InlineData(Section + "RetryFor", "30", Section + "RetryFor must be a duration")]
+    [InlineData(Section + "MaxRetryDuration", "30", Section + "MaxRetryDuration must be a duration")]
     [InlineData(Section + "DisableTracing", "yes", Section + "DisableTracing must be true or false")]
     public async Task AnInvalidSettingStopsTheHostWithoutRevealingTheToken(string key, string value, string expected)
     {
@@ -98,12 +98,14 @@ public sealed class ClientRegistrationTests
         using var servers = new FakeServers(request => FakeServers.Problem(401, request.Uri.Host));
         HostApplicationBuilder builder = Builder(
             (Section + "Servers", "http://a:1"),
-            (Section + "RetryFor", "00:00:00"),
+            (Section + "MaxRetryDuration", "00:00:00"),
             (Section + "quiet:DisableHealthChecks", "true"),
             ("ConnectionStrings:billing", "http://b:1")
         );
-        builder.AddRaftQueueClient("queue", settings => settings.Handler = servers);
-        builder.AddKeyedRaftQueueClient("billing", settings => settings.Handler = servers).AddKeyedRaftQueueClient("quiet");
+        builder.AddRaftQueueClient("queue", options => options.HttpMessageHandler = servers);
+        builder
+            .AddKeyedRaftQueueClient("billing", options => options.HttpMessageHandler = servers)
+            .AddKeyedRaftQueueClient("quiet");
         builder.Services.AddHealthChecks().AddRaftQueue(failureStatus: HealthStatus.Degraded);
         using IHost host = builder.Build();
         HealthReport report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
@@ -125,9 +127,9 @@ public sealed class ClientRegistrationTests
             return FakeServers.Problem(403, "forbidden");
         });
         HostApplicationBuilder builder = Builder((Connection, "http://a:1"), ("ConnectionStrings:billing", "http://b:1"));
-        builder.AddRaftQueueClient("queue", settings => settings.Handler = servers);
-        builder.AddKeyedRaftQueueClient("billing", settings => settings.Handler = servers);
-        builder.Services.AddJobHandler<int, Handler>("q", clientName: "billing");
+        builder.AddRaftQueueClient("queue", options => options.HttpMessageHandler = servers);
+        builder.AddKeyedRaftQueueClient("billing", options => options.HttpMessageHandler = servers);
+        builder.Services.AddJobHandler<int, Handler>("q", options => options.ClientName = "billing");
         using IHost host = builder.Build();
         await host.StartAsync();
         Assert.Equal("b", await leased.Task.WaitAsync(TimeSpan.FromMinutes(2)));
@@ -138,7 +140,7 @@ public sealed class ClientRegistrationTests
     public async Task AHandlerWithoutItsClientStopsTheHost()
     {
         HostApplicationBuilder builder = Builder();
-        builder.Services.AddRaftQueue("http://a:1").AddJobHandler<int, Handler>("q", clientName: "biling");
+        builder.Services.AddRaftQueue("http://a:1").AddJobHandler<int, Handler>("q", options => options.ClientName = "biling");
         using IHost host = builder.Build();
         var error = await Assert.ThrowsAsync<InvalidOperationException>(() => host.StartAsync());
         Assert.Contains("AddKeyedRaftQueueClient(\"biling\")", error.Message, StringComparison.Ordinal);

@@ -28,7 +28,7 @@ public sealed class HostLifetimeTests
             Assert.Empty(_queue.Servers.Requests);
         };
         _runs.Gate.SetResult();
-        using IHost host = Build(services => services.AddJobSchedule("tick", 7, "@daily", queue: "q"));
+        using IHost host = Build(services => services.AddJobSchedule("tick", 7, "@daily", options => options.Queue = "q"));
         await host.StartAsync();
         await Eventually.TrueAsync(() => _queue.Calls("ack").Count == 2);
         await Eventually.TrueAsync(() => _queue.Servers.Requests.Any(request => request.Method == "PUT"));
@@ -163,7 +163,7 @@ public sealed class HostLifetimeTests
         var failure = new InvalidOperationException("A callback's bug");
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
         builder.Services.AddSingleton(_runs).AddRaftQueue(_ => _queue.Servers.Options());
-        builder.Services.AddJobHandler<int, Handler>("q", worker => worker with { OnFinished = (_, _, _) => throw failure });
+        builder.Services.AddJobHandler<int, Handler>("q", options => options.OnFinished = (_, _, _) => throw failure);
         using IHost host = builder.Build();
         await host.StartAsync();
         var failing = host.Services.GetRequiredService<FailingQueues>();
@@ -191,7 +191,7 @@ public sealed class HostLifetimeTests
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
         builder.Services.AddSingleton(_runs).AddRaftQueue(_ => _queue.Servers.Options());
-        builder.Services.AddJobHandler<int, Handler>("q", worker => worker with { Concurrency = 1, MaxPrefetch = 0 });
+        builder.Services.AddJobHandler<int, Handler>("q", options => (options.Concurrency, options.MaxPrefetch) = (1, 0));
         configure?.Invoke(builder.Services);
         builder.Services.AddSingleton<IHostedService>(_neighbor);
         return builder.Build();

@@ -102,7 +102,7 @@ public sealed class ScheduleWriterTests : IDisposable
                 RequestTimeout = TimeSpan.FromHours(1),
             }
         );
-        builder.Services.AddJobSchedule("tick", 7, "@daily", queue: "q").AddHealthChecks().AddRaftQueue();
+        builder.Services.AddJobSchedule("tick", 7, "@daily", options => options.Queue = "q").AddHealthChecks().AddRaftQueue();
         return builder.Build();
     }
 }

@@ -114,7 +114,7 @@ public sealed class EmbeddedNodeTests : IDisposable
         Assert.Throws<ArgumentOutOfRangeException>(() => builder.AddRaftQueueNode(Data, node => node.MaxStateMiB = 15));
         builder.AddRaftQueueNode(Data, node => node.MaxStateMiB = 20);
         using IHost host = builder.Build();
-        var settings = host.Services.GetRequiredService<IOptions<RaftQueueClientSettings>>().Value;
+        var settings = host.Services.GetRequiredService<IOptions<RaftQueueClientOptions>>().Value;
         using var http = new HttpClient { BaseAddress = ClientOf(host).Api.Servers[0] };
         http.DefaultRequestHeaders.Authorization = new("Bearer", settings.Token);
         await ClientOf(host).EnqueueAsync("mail", "Ada");

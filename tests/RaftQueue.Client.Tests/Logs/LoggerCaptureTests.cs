@@ -46,14 +46,11 @@ public sealed class LoggerCaptureTests
         builder.Logging.AddConfiguration(builder.Configuration.GetSection("Logging"));
         builder.Services.AddSingleton<Gateway>();
         builder.Services.AddRaftQueue(_ => queue.Servers.Options());
-        builder.Services.AddJobHandler<int, Handler>("q", worker =>
-            worker with
+        builder.Services.AddJobHandler<int, Handler>("q", options => options.Customize = worker =>
             {
-                StopWhenEmpty = true,
-                ProgressInterval = TimeSpan.FromHours(1),
-                ExtendInterval = TimeSpan.FromHours(1),
-            }
-        );
+                worker.StopWhenEmpty = true;
+                worker.ExtendInterval = worker.ProgressInterval = TimeSpan.FromHours(1);
+            });
         using IHost host = builder.Build();
         await host.StartAsync();
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));

@@ -123,7 +123,7 @@ public sealed class WorkerLogTests
         var options = new RaftQueueClientOptions
         {
             Servers = [FakeServers.First],
-            Handler = servers,
+            HttpMessageHandler = servers,
             MaxBatchWait = TestTimeout,
         };
         using (client = new RaftQueueClient(options))

@@ -45,7 +45,9 @@ public sealed class RegistrationTests
     [Fact]
     public void OneClientCannotHaveTwoSchemas() =>
         Assert.Throws<InvalidOperationException>(() =>
-            new ServiceCollection().AddRaftQueueOutbox(schema: "shop").AddRaftQueueOutbox(relay: false)
+            new ServiceCollection()
+                .AddRaftQueueOutbox(options => options.Schema = "shop")
+                .AddRaftQueueOutbox(options => options.DisableRelay = true)
         );
 
     private static IHost Build(string secondDatabase, string? secondClient)
@@ -55,7 +57,7 @@ public sealed class RegistrationTests
         builder.Configuration["ConnectionStrings:finance"] = "http://127.0.0.1:2";
         builder.AddRaftQueueClient("queue").AddKeyedRaftQueueClient("finance");
         builder.Services.AddSingleton<DbDataSource>(_ => new Database(Shop)).AddRaftQueueOutbox();
-        builder.Services.AddRaftQueueOutbox(_ => new Database(secondDatabase), clientName: secondClient);
+        builder.Services.AddRaftQueueOutbox(_ => new Database(secondDatabase), options => options.ClientName = secondClient);
         return builder.Build();
     }
 

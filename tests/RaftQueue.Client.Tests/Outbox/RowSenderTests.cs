@@ -174,7 +174,7 @@ public sealed class RowSenderTests
     {
         using var cluster = new FakeCluster(respond, _session, _mayReadQueue);
         using var client = new RaftQueueClient(
-            new RaftQueueClientOptions { Servers = [new Uri("http://cluster.test")], Handler = cluster }
+            new RaftQueueClientOptions { Servers = [new Uri("http://cluster.test")], HttpMessageHandler = cluster }
         );
         var sender = new RowSender(client, () => Task.FromResult(holdsLease?.Invoke() ?? true));
         return await sender.TrySendAsync(_rows, CancellationToken.None, CancellationToken.None);

@@ -95,7 +95,7 @@ public sealed class DeclaredUniquenessTests : QueueFixture
     {
         var json = new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
         await using ServiceProvider services = new ServiceCollection()
-            .AddRaftQueue(_ => new RaftQueueClientOptions { Servers = [new("http://127.0.0.1:1")], Json = json })
+            .AddRaftQueue(_ => new RaftQueueClientOptions { Servers = [new("http://127.0.0.1:1")], JsonSerializerOptions = json })
             .AddSingleton<IJobMiddleware, Scrambler>()
             .AddTestQueue()
             .BuildServiceProvider();

@@ -48,11 +48,12 @@ public sealed class HandlerScanningTests
     public void TheAssemblyConfiguresAWorkerOnceAndFirst()
     {
         using ServiceProvider services = new ServiceCollection()
-            .AddJobHandler<int, NoOp<int>>("mail", worker => worker with { Concurrency = worker.Concurrency + 1 })
-            .AddJobHandlers(Shop, "rest", worker => worker with { Concurrency = worker.Concurrency * 2 })
+            .AddJobHandler<int, NoOp<int>>("mail", options => options.Concurrency = 21)
+            .AddJobHandlers(Shop, "rest", options => (options.Concurrency, options.MaxPrefetch) = (20, 3))
             .BuildServiceProvider();
         JobHandlers mail = JobHandlers.Of(services.GetServices<JobHandlers.Registration>())[0];
-        Assert.Equal(21, mail.Configure(new WorkerOptions { Queues = ["mail"], Concurrency = 10 }).Concurrency);
+        WorkerOptions worker = WorkerOptionsFactory.Create(mail, services);
+        Assert.Equal((21, 3), (worker.Concurrency, worker.MaxPrefetch));
     }
 
     [Fact]

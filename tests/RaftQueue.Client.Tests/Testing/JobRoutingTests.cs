@@ -178,8 +178,8 @@ public sealed class JobRoutingTests
     {
         string message = await StartupErrorAsync(services =>
             services
-                .AddJobHandler<Invoice, Recorder<Invoice>>("q", types: ["mail"])
-                .AddJobHandler<Welcome, Recorder<Welcome>>("q", types: ["welcome", "mail"])
+                .AddJobHandler<Invoice, Recorder<Invoice>>("q", options => options.Types = ["mail"])
+                .AddJobHandler<Welcome, Recorder<Welcome>>("q", options => options.Types = ["welcome", "mail"])
         );
         Assert.Matches("Invoice.*Welcome.*\"mail\"", message);
     }

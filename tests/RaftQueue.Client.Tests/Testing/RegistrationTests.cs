@@ -21,9 +21,11 @@ public sealed class RegistrationTests
     {
         var json = new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
         HostApplicationBuilder builder = Builder();
-        builder.AddRaftQueueClient("queue").AddKeyedRaftQueueClient("billing", settings => settings.Json = json);
-        builder.Services.AddJobHandler<Report, ReportHandler>(clientName: "billing");
-        builder.Services.AddJobSchedule("daily", new Report(2), "@daily", clientName: "billing").AddTestQueue();
+        builder.AddRaftQueueClient("queue").AddKeyedRaftQueueClient("billing", options => options.JsonSerializerOptions = json);
+        builder.Services.AddJobHandler<Report, ReportHandler>(options => options.ClientName = "billing");
+        builder
+            .Services.AddJobSchedule("daily", new Report(2), "@daily", options => options.ClientName = "billing")
+            .AddTestQueue();
         using IHost host = builder.Build();
         await host.StartAsync();
 
@@ -51,8 +53,12 @@ public sealed class RegistrationTests
         var snake = new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
         var kebab = new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.KebabCaseLower };
         HostApplicationBuilder builder = Builder();
-        builder.AddKeyedRaftQueueClient("billing", settings => settings.Json = kebab).AddKeyedRaftQueueClient("plain");
-        builder.Services.AddRaftQueue(_ => new RaftQueueClientOptions { Servers = [], Json = snake }).AddTestQueue(snake);
+        builder
+            .AddKeyedRaftQueueClient("billing", options => options.JsonSerializerOptions = kebab)
+            .AddKeyedRaftQueueClient("plain");
+        builder
+            .Services.AddRaftQueue(_ => new RaftQueueClientOptions { Servers = [], JsonSerializerOptions = snake })
+            .AddTestQueue(snake);
         using IHost host = builder.Build();
         List<string> payloads = [];
         foreach (string? key in (string?[])[null, "billing", "plain"])
@@ -80,12 +86,8 @@ public sealed class RegistrationTests
     {
         HostApplicationBuilder builder = Builder();
         builder.Services.AddJobSchedule("hourly", new Report(1), TimeSpan.FromHours(1));
-        builder.Services.AddJobSchedule(
-            "tokyo",
-            "text",
-            "0 10 * * *",
-            schedule => schedule with { TimeZone = "Asia/Tokyo" },
-            "texts"
+        builder.Services.AddJobSchedule("tokyo", "text", "0 10 * * *", options =>
+            (options.TimeZone, options.Queue) = ("Asia/Tokyo", "texts")
         );
         builder.Services.AddTestQueue();
         using IHost host = builder.Build();
@@ -151,7 +153,9 @@ public sealed class RegistrationTests
         var json = new JsonSerializerOptions { TypeInfoResolver = JsonTypeInfoResolver.Combine() };
         HostApplicationBuilder builder = Builder();
         builder.Configuration["ConnectionStrings:queue"] = "http://127.0.0.1:1";
-        builder.AddRaftQueueClient("queue", settings => settings.Json = json).Services.AddJobHandler<Report, ReportHandler>();
+        builder
+            .AddRaftQueueClient("queue", options => options.JsonSerializerOptions = json)
+            .Services.AddJobHandler<Report, ReportHandler>();
         using IHost host = builder.Build();
         var error = await Assert.ThrowsAsync<NotSupportedException>(() => host.StartAsync());
         Assert.Contains("[JsonSerializable(typeof(Report))]", error.Message, StringComparison.Ordinal);

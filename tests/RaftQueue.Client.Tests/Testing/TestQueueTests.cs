@@ -248,7 +248,9 @@ public sealed class TestQueueTests
     {
         await using ServiceProvider services = new ServiceCollection()
             .AddScoped<Tenant>()
-            .AddJobHandler<Report, ReportHandler>("reports", types: ["report", JobTypes.NameOf(typeof(Report))!])
+            .AddJobHandler<Report, ReportHandler>("reports", options =>
+                options.Types = ["report", JobTypes.NameOf(typeof(Report))!]
+            )
             .AddTestQueue()
             .BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using RaftQueue.Testing;
 
 namespace RaftQueue.Client.Tests;
@@ -117,8 +118,8 @@ public sealed class BatchHandlerTests
                 Task.FromResult<IReadOnlyList<JobOutcome>>([])
             )
         );
-        using IHost host = CreateHost(new FakeQueue(), OnlyWhenFull, worker => worker with { Concurrency = 2 });
-        await Assert.ThrowsAsync<ArgumentException>(() => host.StartAsync());
+        using IHost host = CreateHost(new FakeQueue(), OnlyWhenFull, concurrency: 2);
+        await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync());
     }
 
     [Fact]
@@ -144,7 +145,7 @@ public sealed class BatchHandlerTests
         await using ServiceProvider services = new ServiceCollection()
             .AddLogging()
             .AddSingleton(_sizes)
-            .AddBatchJobHandler<int, NumbersHandler>("q", OnlyWhenFull)
+            .AddBatchJobHandler<int, NumbersHandler>("q", options => options.Batch = OnlyWhenFull)
             .AddTestQueue()
             .BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();
@@ -154,11 +155,13 @@ public sealed class BatchHandlerTests
         Assert.Equal([JobState.Succeeded, JobState.Dead], queue.Jobs.Select(job => job.State));
     }
 
-    private IHost CreateHost(FakeQueue queue, BatchHandlerOptions batch, Func<WorkerOptions, WorkerOptions>? configure = null)
+    private IHost CreateHost(FakeQueue queue, BatchHandlerOptions batch, int? concurrency = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
         builder.Services.AddSingleton(_sizes).AddRaftQueue(_ => queue.Servers.Options());
-        builder.Services.AddBatchJobHandler<int, NumbersHandler>("q", batch, configure);
+        builder.Services.AddBatchJobHandler<int, NumbersHandler>("q", options =>
+            (options.Batch, options.Concurrency) = (batch, concurrency)
+        );
         return builder.Build();
     }
 

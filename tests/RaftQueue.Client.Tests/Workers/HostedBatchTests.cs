@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Client.Tests;
 
@@ -105,8 +106,8 @@ public sealed class HostedBatchTests
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
         builder.Services.AddSingleton(this).AddRaftQueue(_ => queue.Servers.Options());
         var batch = new BatchHandlerOptions { MaxSize = maxSize, MaxWait = TimeSpan.FromHours(1) };
-        builder.Services.AddBatchJobHandler<int, Handler>("q", batch, Configure, ["a"]);
-        builder.Services.AddBatchJobHandler<int, Handler>("q", batch, Configure, ["b"]);
+        builder.Services.AddBatchJobHandler<int, Handler>("q", options => Configure(options, "a"));
+        builder.Services.AddBatchJobHandler<int, Handler>("q", options => Configure(options, "b"));
         using IHost host = builder.Build();
         await host.StartAsync();
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
@@ -114,12 +115,11 @@ public sealed class HostedBatchTests
             await Task.Delay(5, timeout.Token);
         await host.StopAsync();
 
-        WorkerOptions Configure(WorkerOptions worker) =>
-            worker with
-            {
-                Concurrency = concurrency ?? worker.Concurrency,
-                StopWhenEmpty = true,
-            };
+        void Configure(BatchJobHandlerOptions options, string type)
+        {
+            (options.Batch, options.Types, options.Concurrency) = (batch, [type], concurrency);
+            options.Customize = worker => worker.StopWhenEmpty = true;
+        }
     }
 
     private sealed class Handler(HostedBatchTests test) : IBatchJobHandler<int>

@@ -82,7 +82,7 @@ public sealed class WorkerPermissionTests
             RemainingMs = 30,
             Before = request => Contains(request, "parcels") ? FakeServers.Problem(401, "unauthorized") : null,
         };
-        await RunAsync(queue, Options with { MaxJobs = 1, Lease = TimeSpan.FromHours(1) }, DoneWithFollowUpAsync);
+        await RunAsync(queue, Options with { MaxJobs = 1, LeaseDuration = TimeSpan.FromHours(1) }, DoneWithFollowUpAsync);
         Assert.Empty(queue.Calls("nack"));
         Assert.Equal((true, "unauthorized"), (_finished["job1"].Outcome.IsSuccess, _finished["job1"].Result.Code));
     }
@@ -95,7 +95,7 @@ public sealed class WorkerPermissionTests
     {
         var queue = new FakeQueue("1") { RemainingMs = 30, MaxAttempts = maxAttempts };
         queue.Before = _ => queue.Ready == 0 ? FakeServers.Problem(401, "unauthorized") : null;
-        WorkerOptions options = Options with { Lease = TimeSpan.FromHours(1) };
+        WorkerOptions options = Options with { LeaseDuration = TimeSpan.FromHours(1) };
         RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() =>
             RunAsync(queue, options, UntilCancelledAsync)
         );

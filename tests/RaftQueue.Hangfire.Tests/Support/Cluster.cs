@@ -24,7 +24,7 @@ public sealed class Cluster : IAsyncLifetime
         {
             Servers = [_node.Host.Address],
             Token = AdminToken,
-            RetryFor = TimeSpan.FromMinutes(1),
+            MaxRetryDuration = TimeSpan.FromMinutes(1),
             RequestTimeout = TimeSpan.FromMinutes(1),
         };
         Admin = new RaftQueueClient(Options);

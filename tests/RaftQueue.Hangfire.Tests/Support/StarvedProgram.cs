@@ -26,7 +26,7 @@ public static class StarvedProgram
             Token = args[2],
             CertificateAuthorities = [X509Certificate2.CreateFromPem(args[3])],
             Servers = [.. args[4..].Select(server => new Uri(server))],
-            RetryFor = TimeSpan.FromMinutes(1),
+            MaxRetryDuration = TimeSpan.FromMinutes(1),
         };
         if (args[0] == "call")
             Call(options, queue: args[1]);
@@ -86,7 +86,7 @@ public static class StarvedProgram
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
         builder.Services.AddHangfire(config => config.UseRaftQueueStorage(options));
-        builder.Services.AddRaftQueueHangfireServer(server => server.Queues = [queue], Lease);
+        builder.Services.AddRaftQueueHangfireServer(server => (server.Queues, server.LeaseDuration) = ([queue], Lease));
         builder.Build().Start();
         Console.ReadLine();
         Released.Set();

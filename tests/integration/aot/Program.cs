@@ -8,7 +8,7 @@ using RaftQueue.Client;
 
 Console.WriteLine($"reflection: {JsonSerializer.IsReflectionEnabledByDefault}, JIT: {RuntimeFeature.IsDynamicCodeSupported}");
 HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
-builder.AddRaftQueueClient("queue", settings => settings.Json = AppJson.Default.Options);
+builder.AddRaftQueueClient("queue", options => options.JsonSerializerOptions = AppJson.Default.Options);
 builder.Services.AddJobHandler<Resize, ResizeHandler>().AddJobHandler<Notify, NotifyHandler>();
 builder.Services.AddJobSchedule("tick", new Notify("scheduled"), TimeSpan.FromSeconds(1));
 using IHost host = builder.Build();

@@ -31,10 +31,12 @@ dotnet "${build[@]}" tests/integration/aot -c Release -v q -nologo -warnaserror 
   abort "the worker builds without warnings" "$scratch/build.log"
 publish "$scratch/bin"
 start_dev "$scratch/data" --nodes 1
-ConnectionStrings__queue="http://127.0.0.1:$port;RetryFor=00:02:00" "${worker[@]}" >"$scratch/worker.log" 2>&1 &
+RaftQueue__Workers__images__Concurrency=7 \
+  ConnectionStrings__queue="http://127.0.0.1:$port;MaxRetryDuration=00:02:00" "${worker[@]}" >"$scratch/worker.log" 2>&1 &
 running+=($!)
 
 check "reflection-based JSON is disabled" prints "reflection: False, JIT: $jit"
+check "a queue's concurrency is read from configuration" prints "queue images with concurrency 7"
 check "a derived job inherits its options, and has progress and a result" prints "Succeeded: images AotWorker.Crop 3 gpu 64-a.png"
 check "a step's error is replayed after a sleep" prints "replayed: upload PermanentFailureException full 507"
 check "a step returns a tuple" prints "tuple: out 7 99"
@@ -42,7 +44,7 @@ check "a type that loses data is rejected" prints "Receipt.Total cannot be resto
 check "a follow-up job runs" prints "notified: follow-up []"
 check "a continuation reads the result" prints "notified: continued [Thumbnail { File = 64-a.png }]"
 check "a declared schedule fires" prints "notified: scheduled []"
-check "a client without a serializer context says what it needs" prints "Set the client's Json option"
+check "a client without a serializer context says what it needs" prints "Set the client's JsonSerializerOptions"
 check "the worker stops on SIGTERM" stop_process "${running[-1]}"
 unset 'running[-1]'
 finish

@@ -6,7 +6,7 @@ WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.Services.AddRaftQueue(builder.Configuration["RAFTQUEUE_SERVER"]!);
 
 // Each stop releases one more long job, and these must not occupy all slots.
-builder.Services.AddJobHandler<Work, WorkHandler>("work", worker => worker with { Concurrency = 30 });
+builder.Services.AddJobHandler<Work, WorkHandler>("work", options => options.Concurrency = 30);
 builder.Services.AddSingleton<Database>().AddHostedService(services => services.GetRequiredService<Database>());
 
 WebApplication app = builder.Build();

@@ -149,7 +149,7 @@ internal sealed class HostedRelay(DbDataSource database, string connectionString
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Services.AddHealthChecks();
         builder.Services.AddSingleton<IHostedService>(first ?? new Service());
-        builder.Services.AddRaftQueue(servers).AddRaftQueueOutbox(_ => database, schema: schema);
+        builder.Services.AddRaftQueue(servers).AddRaftQueueOutbox(_ => database, options => options.Schema = schema);
         builder.Services.AddSingleton<IHostedService>(last ?? new Service());
         return builder.Build();
     }

@@ -14,8 +14,8 @@ internal static class TestQueueRelay
     public static async Task<bool> RunAsync(DbDataSource database)
     {
         await using ServiceProvider services = new ServiceCollection()
-            .AddRaftQueueOutbox(relay: false)
-            .AddRaftQueueOutbox(relay: false, clientName: "billing")
+            .AddRaftQueueOutbox(options => options.DisableRelay = true)
+            .AddRaftQueueOutbox(options => (options.DisableRelay, options.ClientName) = (true, "billing"))
             .AddTestQueue()
             .BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();

@@ -47,7 +47,7 @@ internal sealed partial class JobRun : IRunOwner, IDisposable
         (RunningJob, _client, _options, _keeper) = (running, client, options, keeper);
         _cancelHandler = CancellationTokenSource.CreateLinkedTokenSource(abortToken);
         HandlerToken = _cancelHandler.Token;
-        _duration = options.Lease ?? running.Job.Lease!.Remaining ?? DefaultDuration;
+        _duration = options.LeaseDuration ?? running.Job.Lease!.Remaining ?? DefaultDuration;
         _expiresAt = BlockingCalls.DeadlineAfter(running.Job.Lease!.Remaining ?? _duration);
         running.Owner = this;
         ScheduleExtension();

@@ -31,7 +31,7 @@ internal sealed partial class LeaseLoop(
     private static readonly TimeSpan PausePollInterval = TimeSpan.FromMilliseconds(50);
 
     private long _remaining = options.MaxJobs ?? long.MaxValue;
-    private TimeSpan _wait = options.StopWhenEmpty ? TimeSpan.Zero : options.Wait;
+    private TimeSpan _wait = options.StopWhenEmpty ? TimeSpan.Zero : options.MaxWaitTime;
     private long _prefetchFrom;
 
     /// <summary>The backoff before the next lease request, or null if the last request succeeded.</summary>
@@ -198,7 +198,7 @@ internal sealed partial class LeaseLoop(
         {
             MaxJobs = maxJobs,
             Prefetch = prefetch > 0 ? prefetch : null,
-            Lease = options.Lease,
+            Lease = options.LeaseDuration,
 
             // A request that reports outcomes does not long-poll, because that would delay their results. Neither does the first
             // request after a failure, which checks whether the cluster has recovered.

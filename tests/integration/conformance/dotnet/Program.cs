@@ -4,8 +4,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftQueue.Client;
-using RaftQueue.Client.Workers;
 using RaftQueue.Conformance;
+using RaftQueue.Extensions.Hosting;
 
 var options = new RaftQueueClientOptions
 {
@@ -15,7 +15,7 @@ var options = new RaftQueueClientOptions
 switch (args)
 {
     case ["produce", var retryMs]:
-        await Producer.RunAsync(options with { RetryFor = Milliseconds(retryMs) });
+        await Producer.RunAsync(options with { MaxRetryDuration = Milliseconds(retryMs) });
         break;
     case ["work", var queues, var types, var concurrency, var leaseMs, var graceMs, .. var rest]:
         await WorkAsync(
@@ -46,31 +46,33 @@ async Task WorkAsync(string[] queues, string[] types, int? concurrency, TimeSpan
     builder.Services.AddRaftQueue(_ => options);
     foreach (string queue in queues)
     {
-        if (types.Contains("task") && extra.Batch is { } batch)
-            builder.Services.AddBatchJobHandler<Script, BatchTaskHandler>(queue, batch.ToOptions(), Configure, ["task"]);
+        if (types.Contains("task") && extra.Batch is not null)
+            builder.Services.AddBatchJobHandler<Script, BatchTaskHandler>(queue, handler => Configure(handler, "task"));
         else if (types.Contains("task"))
-            builder.Services.AddJobHandler<Script, TaskHandler>(queue, Configure, ["task"]);
+            builder.Services.AddJobHandler<Script, TaskHandler>(queue, handler => Configure(handler, "task"));
         if (types.Contains("newer") && extra.Batch is not null)
-            builder.Services.AddBatchJobHandler<Script, BatchNewerHandler>(queue, extra.Batch.ToOptions(), Configure, ["newer"]);
+            builder.Services.AddBatchJobHandler<Script, BatchNewerHandler>(queue, handler => Configure(handler, "newer"));
         else if (types.Contains("newer"))
-            builder.Services.AddJobHandler<Script, NewerHandler>(queue, Configure, ["newer"]);
+            builder.Services.AddJobHandler<Script, NewerHandler>(queue, handler => Configure(handler, "newer"));
         if (types.Contains("program"))
-            builder.Services.AddJobHandler<HandlerProgram, ProgramHandler>(queue, Configure, ["program"]);
+            builder.Services.AddJobHandler<HandlerProgram, ProgramHandler>(queue, handler => Configure(handler, "program"));
         if (types.Contains("child"))
-            builder.Services.AddJobHandler<JsonElement, ChildHandler>(queue, Configure, ["child"]);
+            builder.Services.AddJobHandler<JsonElement, ChildHandler>(queue, handler => Configure(handler, "child"));
     }
 
     await builder.Build().RunAsync();
 
-    WorkerOptions Configure(WorkerOptions worker) =>
-        worker with
-        {
-            Concurrency = concurrency ?? worker.Concurrency,
-            Lease = lease,
-            MaxPrefetch = extra.MaxPrefetch ?? worker.MaxPrefetch,
-            PullAhead = extra.PullAheadMs is { } milliseconds ? TimeSpan.FromMilliseconds(milliseconds) : null,
-            OnError = error => Events.Print(new { Event = "error", error.Code }),
-        };
+    void Configure(JobHandlerOptions handler, string type)
+    {
+        handler.Types = [type];
+        handler.Concurrency = concurrency;
+        handler.LeaseDuration = lease;
+        handler.MaxPrefetch = extra.MaxPrefetch;
+        handler.PullAhead = extra.PullAheadMs is { } milliseconds ? TimeSpan.FromMilliseconds(milliseconds) : null;
+        handler.OnError = static error => Events.Print(new { Event = "error", error.Code });
+        if (handler is BatchJobHandlerOptions batchHandler)
+            batchHandler.Batch = extra.Batch!.ToOptions();
+    }
 }
 
 static TimeSpan Milliseconds(string text) => TimeSpan.FromMilliseconds(long.Parse(text));

@@ -13,5 +13,5 @@ ActivitySource.AddActivityListener(listener);
 
 HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
 builder.Services.AddRaftQueue(Environment.GetEnvironmentVariable("RAFTQUEUE_SERVER")!);
-builder.Services.AddJobHandler<Parcel, ShipHandler>("traced-parcels", types: ["ship"]);
+builder.Services.AddJobHandler<Parcel, ShipHandler>("traced-parcels", options => options.Types = ["ship"]);
 await builder.Build().RunAsync();

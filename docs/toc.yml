@@ -13,6 +13,7 @@
   items:
     - href: guides/csharp.md
       items:
+        - href: guides/csharp/common-tasks.md
         - href: guides/csharp/enqueue.md
         - href: guides/csharp/handlers.md
         - href: guides/csharp/workers.md
@@ -202,3 +203,4 @@
         - href: decisions/0043-a-node-inside-the-application.md
         - href: decisions/0044-ids-never-repeat.md
         - href: decisions/0045-the-value-check-compares-public-members.md
+        - href: decisions/0046-one-interface-for-applications.md

@@ -27,13 +27,13 @@ app.Use(
     }
 );
 
-app.MapPost("/exports", async (Export export, RaftQueueClient queue) =>
+app.MapPost("/exports", async (Export export, IRaftQueueClient queue) =>
 {
     EnqueuedJob job = await queue.EnqueueAsync(export);
     return Results.Accepted($"/exports/{job.Id}", new { job.Id });
 });
 
-app.MapGet("/exports/{id}", async (string id, RaftQueueClient queue) => await queue.GetJobAsync(id) is { } job
+app.MapGet("/exports/{id}", async (string id, IRaftQueueClient queue) => await queue.GetJobAsync(id) is { } job
         ? Results.Ok(
             new
             {

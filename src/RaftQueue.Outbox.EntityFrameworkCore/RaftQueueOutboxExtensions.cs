@@ -9,7 +9,7 @@ namespace Microsoft.EntityFrameworkCore;
 public static class RaftQueueOutboxExtensions
 {
     /// <summary>
-    /// Maps the outbox table so that <see cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, EnqueueOptions?)"/> can write to it.
+    /// Maps the outbox table so that <c>EnqueueAsync</c> can write to it.
     /// Call this method in <c>OnModelCreating</c>. The table is excluded from generated migrations; create it by passing the SQL
     /// from <see cref="OutboxSchema"/> to <c>migrationBuilder.Sql</c> in a migration.
     /// </summary>
@@ -49,7 +49,7 @@ public static class RaftQueueOutboxExtensions
     /// Adds a job to the context's pending changes, for the queue that its type declares with <see cref="JobOptionsAttribute"/>.
     /// </summary>
     /// <inheritdoc cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, EnqueueOptions?)"/>
-    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="EnqueueOptions.Queue"/> is not set.</exception>
+    /// <exception cref="ArgumentException">The type declares no queue, and the options name none.</exception>
     public static Task EnqueueAsync<T>(this JobOutbox outbox, DbContext db, T payload, EnqueueOptions? options = null)
     {
         (string queue, NewJob job) = outbox.Route(payload, options);

@@ -12,9 +12,10 @@ builder.Services.AddJobHandler<Order, ParcelHandler>("parcels");
 builder.Services.AddJobHandler<Order, ShipmentHandler>("shipments");
 WebApplication app = builder.Build();
 
-RaftQueueClient queue = app.Services.GetRequiredService<RaftQueueClient>();
-await queue.Administration.PutLimitAsync("bank", new() { Rate = new QueueRate(2, TimeSpan.FromSeconds(1)) { Burst = 2 } });
-await queue.Administration.PutQueueAsync("payments", new QueueSettings { DeadLetterQueue = "declined" });
+IRaftQueueClient queue = app.Services.GetRequiredService<IRaftQueueClient>();
+var administration = app.Services.GetRequiredService<RaftQueueAdministrationClient>();
+await administration.PutLimitAsync("bank", new() { Rate = new QueueRate(2, TimeSpan.FromSeconds(1)) { Burst = 2 } });
+await administration.PutQueueAsync("payments", new QueueSettings { DeadLetterQueue = "declined" });
 
 app.MapPost("/orders", async (Order order) =>
 {

@@ -66,7 +66,7 @@ public partial class JobContext
     /// <summary>
     /// Enqueues a follow-up job if this run succeeds, in the queue that its type declares with <see cref="JobOptionsAttribute"/>.
     /// </summary>
-    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="EnqueueOptions.Queue"/> is not set.</exception>
+    /// <exception cref="ArgumentException">The type declares no queue, and the options name none.</exception>
     public void Then<T>(T payload, EnqueueOptions? options = null)
     {
         (string queue, NewJob job) = TypedJobs.Route(ToFollowUp(payload, options), JobTypes.TypeOf(payload));
@@ -83,7 +83,7 @@ public partial class JobContext
         _run.ThenIfDead(queue, ToFollowUp(payload, options));
 
     /// <inheritdoc cref="RunningJob.ThenIfDead"/>
-    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="EnqueueOptions.Queue"/> is not set.</exception>
+    /// <exception cref="ArgumentException">The type declares no queue, and the options name none.</exception>
     public void ThenIfDead<T>(T payload, EnqueueOptions? options = null)
     {
         (string queue, NewJob job) = TypedJobs.Route(ToFollowUp(payload, options), JobTypes.TypeOf(payload));

@@ -23,6 +23,7 @@ public sealed class EmbeddedNodeTests : IDisposable
         using IHost host = Build();
         await host.StartAsync();
         Assert.Equal(JobState.Ready, (await ClientOf(host).GetJobAsync(id))!.State);
+        Assert.Same(ClientOf(host), host.Services.GetService<IRaftQueueClient>());
         HealthReport health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
         Assert.Equal((HealthStatus.Healthy, 2), (health.Status, health.Entries.Count));
         using var anonymous = new HttpClient { BaseAddress = ClientOf(host).Api.Servers[0] };

@@ -104,7 +104,7 @@ public sealed class EventRuleTests : ResumingFixture
     [Fact]
     public async Task AUniqueConflictOnlyFailsTheAttempt()
     {
-        await Client.EnqueueAsync("work", Order with { External = true });
+        await Client.EnqueueAsync("work", Order.ToJob() with { External = true });
         var options = new EnqueueOptions { Unique = new UniqueOptions("order-1") { OnConflict = UniqueConflict.Reject } };
         await RunAsync(() => Context.CreateExternalAsync("a", timeout: null, options));
         Assert.Equal(Parent.MaxAttempts, Runs);

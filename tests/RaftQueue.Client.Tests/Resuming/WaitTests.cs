@@ -142,7 +142,7 @@ public sealed class WaitTests : QueueFixture
     {
         var shared = new EnqueueOptions { Unique = new UniqueOptions("shared") };
         var own = new EnqueueOptions { Unique = new UniqueOptions("own") };
-        EnqueuedJob holder = await Client.EnqueueAsync("work", shared with { External = true });
+        EnqueuedJob holder = await Client.EnqueueAsync("work", shared.ToJob() with { External = true });
         await RunParentAsync(own, async context =>
         {
             await context.CreateExternalAsync("a", timeout: null, shared, shared: true);

@@ -14,17 +14,12 @@ builder.Services.AddJobSchedule("tick", new Notify("scheduled"), TimeSpan.FromSe
 using IHost host = builder.Build();
 await host.StartAsync();
 
-RaftQueueClient queue = host.Services.GetRequiredService<RaftQueueClient>();
+IRaftQueueClient queue = host.Services.GetRequiredService<IRaftQueueClient>();
 EnqueuedJob crop = await queue.EnqueueAsync<Resize>(new Crop("a.png", 64), new() { Keep = TimeSpan.FromHours(1) });
 await queue.ContinueWithAsync(crop.Id, new Notify("continued"));
-JobInfo job;
-do
-{
-    job = (await queue.WaitForJobAsync(crop.Id, TimeSpan.FromSeconds(30)))!;
-} while (!job.IsFinished);
-Console.WriteLine(
-    $"{job.State}: {job.Queue} {job.Type} {job.MaxAttempts} {job.Limits[0]} {job.Result?.To(AppJson.Default.Thumbnail)?.File}"
-);
+Thumbnail thumbnail = await queue.WaitForResultAsync<Thumbnail>(crop.Id);
+JobInfo job = (await queue.GetJobAsync(crop.Id))!;
+Console.WriteLine($"{job.State}: {job.Queue} {job.Type} {job.MaxAttempts} {job.Limits[0]} {thumbnail.File}");
 
 using var unconfigured = new RaftQueueClient(new Uri("http://127.0.0.1:1"));
 await PrintRejectionAsync(() => unconfigured.EnqueueAsync(new Notify("never sent")));

@@ -55,7 +55,7 @@ public sealed class InterfaceTests
     [Fact]
     public void TheInterfaceNeedsNoHost()
     {
-        using ServiceProvider services = new ServiceCollection().AddRaftQueue(FakeServers.First).BuildServiceProvider();
+        using ServiceProvider services = new ServiceCollection().AddRaftQueue("http://127.0.0.1:1").BuildServiceProvider();
         Assert.Same(services.GetRequiredService<RaftQueueClient>(), services.GetService<IRaftQueueClient>());
     }
 

@@ -63,8 +63,8 @@ public sealed partial class WaitForResultTests
             new RaftQueueClientOptions
             {
                 Servers = [FakeServers.First],
-                Handler = servers,
-                Json = SnakeCase.Default.Options,
+                HttpMessageHandler = servers,
+                JsonSerializerOptions = SnakeCase.Default.Options,
             }
         );
         await Assert.ThrowsAsync<NotSupportedException>(() => client.WaitForResultAsync<Guid>("a"));

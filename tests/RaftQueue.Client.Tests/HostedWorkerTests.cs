@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Client.Tests;
@@ -150,16 +151,12 @@ public sealed class HostedWorkerTests
     }
 
     [Fact]
-    public async Task AWorkerThatCannotStartDoesNotStopTheHost()
+    public async Task AnInvalidOptionStopsTheHost()
     {
         var queue = new FakeQueue { Before = _ => FakeServers.Json(200, Cluster) };
         using IHost host = Build(queue, concurrency: 0);
-        await host.StartAsync();
-        using var timeout = new CancellationTokenSource(TestTimeout);
-        HealthCheckService health = host.Services.GetRequiredService<HealthCheckService>();
-        while ((await health.CheckHealthAsync()).Status != HealthStatus.Unhealthy)
-            await Task.Delay(5, timeout.Token);
-        await host.StopAsync();
+        var error = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync());
+        Assert.Contains("Concurrency", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
 using System.Xml.Linq;
@@ -51,6 +52,14 @@ public sealed class ReferenceTests
     [Fact]
     public void EveryProjectIsInTheGraph() =>
         Assert.Equal(ProjectGraph.Direct.Keys.Order(StringComparer.Ordinal).ToList(), Repository.Projects.ToList());
+
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void TheStrongNameNeverChanges(string projectName) =>
+        Assert.Equal(
+            "df5682aeaa62744a",
+            Convert.ToHexStringLower(AssemblyName.GetAssemblyName(Repository.AssemblyOf(projectName)).GetPublicKeyToken() ?? [])
+        );
 
     [Theory]
     [MemberData(nameof(Projects))]

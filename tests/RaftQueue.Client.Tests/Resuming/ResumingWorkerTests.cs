@@ -99,7 +99,10 @@ public sealed class ResumingWorkerTests : IDisposable
         });
         (long, string)[] writes =
         [
-            .. _queue.Calls("extend").Select(extend => (extend.GetProperty("resumeSequence").GetInt64(), StateOf(extend))),
+            .. _queue
+                .Calls("extend")
+                .Where(extend => extend.TryGetProperty("resumeState", out _))
+                .Select(extend => (extend.GetProperty("resumeSequence").GetInt64(), StateOf(extend))),
         ];
         Assert.Equal(
             [(1, """{"cursors":{"line":1}}"""), (2, """{"steps":{"a":null},"cursors":{"line":1}}""")],

@@ -244,9 +244,7 @@ public sealed partial class RunningJob
         options?.Timeout is null
             ? options
             : throw GetOrCreateResumable()
-                .Reject(
-                    $"Step \"{name}\" has a Timeout, which cannot stop a body without a token. Use token => WorkAsync(token)."
-                );
+                .Reject($"Step \"{name}\" has a Timeout, but a body without a token. Use token => WorkAsync(token).");
 
     private ResumableRun GetOrCreateResumable() =>
         Resumable ?? LazyInitializer.EnsureInitialized(ref _resumable, () => new ResumableRun(this, Owner!));

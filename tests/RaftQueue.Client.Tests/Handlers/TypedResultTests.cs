@@ -62,7 +62,9 @@ public sealed class TypedResultTests
     public async Task AValueThatCannotBeStoredMakesTheJobDead()
     {
         Assert.Equal(JobState.Dead, (await RunAsync(With(_ => Task.FromResult(double.NaN)))).State);
-        Assert.Equal(JobState.Dead, (await RunAsync(With(_ => Task.FromResult<object>(JobOutcome.Release())))).State);
+        JobInfo job = await RunAsync(With(_ => Task.FromResult<object>(JobOutcome.Release())));
+        Assert.Equal(JobState.Dead, job.State);
+        Assert.Contains("Assign it to JobContext.Outcome", job.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -41,7 +41,7 @@ public sealed class TestJobOptions
     public IReadOnlyList<string> Tags { get; set; } = [];
 
     /// <summary>The job's headers.</summary>
-    public IReadOnlyDictionary<string, string> Headers { get; set; } = new Dictionary<string, string>();
+    public IReadOnlyDictionary<string, string> Headers { get; set; } = new Dictionary<string, string>(StringComparer.Ordinal);
 
     /// <summary>The scheduled time of a recurring job's run.</summary>
     public DateTimeOffset? ScheduledFor { get; set; }

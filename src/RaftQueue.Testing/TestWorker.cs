@@ -68,7 +68,7 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
     {
         WorkerOptions options = _options.GetValueOrDefault(queue) ?? new() { Queues = [queue], Name = Name };
         options = options with { LeaseDuration = Lease, ExtendInterval = ExtendInterval };
-        var request = new LeaseRequest([queue]) { Lease = Lease, Worker = options.Name };
+        var request = new LeaseRequest([queue]) { LeaseDuration = Lease, Worker = options.Name };
         if (await client.Leases.LeaseAsync(request, cancellationToken).ConfigureAwait(false) is not [var job])
             return false;
         JobHandler? handler = FindHandler(handlers, job);

@@ -87,7 +87,7 @@ public sealed class WireTests
             {
                 MaxAttempts = 3,
                 Retry = new RetryOptions { Backoff = Backoff.Fixed },
-                Lease = TimeSpan.FromMinutes(1),
+                LeaseDuration = TimeSpan.FromMinutes(1),
             },
         };
         QueueInfo queue = await client.Administration.ChangeQueueAsync("a b", settings);

@@ -149,7 +149,7 @@ public sealed class WorkerTests(Cluster cluster)
         string id;
         await using (App producer = await App.StartAsync(cluster.Options))
             id = producer.Client.Enqueue<Jobs>(Key, jobs => jobs.Fail(Key, 99, null!));
-        var crash = new LeaseRequest([Key]) { Lease = TimeSpan.FromMilliseconds(100) };
+        var crash = new LeaseRequest([Key]) { LeaseDuration = TimeSpan.FromMilliseconds(100) };
         for (int i = 0; i < 3; i++)
             await Eventually.TrueAsync(async () => (await cluster.Admin.Leases.LeaseAsync(crash)).Count == 1);
         await using App app = await App.StartAsync(cluster.Options, Key);

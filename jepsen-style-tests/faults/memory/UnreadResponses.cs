@@ -39,7 +39,9 @@ internal sealed class UnreadResponses(ClusterNode node, Verdict verdict) : IDisp
         string read = (await hostile.EnqueueAsync("a-read", LargeJob)).Id;
         string awaited = (await hostile.EnqueueAsync("a-awaited", LargeJob)).Id;
         await hostile.EnqueueAsync("a-running", new NewJob());
-        JobInfo running = (await hostile.Leases.LeaseAsync(new LeaseRequest(["a-running"]) { Lease = TimeSpan.FromHours(1) }))[0];
+        JobInfo running = (
+            await hostile.Leases.LeaseAsync(new LeaseRequest(["a-running"]) { LeaseDuration = TimeSpan.FromHours(1) })
+        )[0];
         await hostile.Administration.PauseQueueAsync("a-leased");
         for (int i = 0; i < JobsToLease; i += 6)
             await hostile.EnqueueManyAsync("a-leased", [.. Enumerable.Repeat(LargeJob, 6)]);

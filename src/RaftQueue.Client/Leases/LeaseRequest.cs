@@ -22,7 +22,7 @@ public sealed record LeaseRequest([property: JsonConverter(typeof(QueuesConverte
 
     /// <summary>The lease duration, or null to use the queue's setting.</summary>
     [JsonPropertyName("leaseMs")]
-    public TimeSpan? Lease { get; init; }
+    public TimeSpan? LeaseDuration { get; init; }
 
     /// <summary>How long the server waits for a job before returning an empty list, at most one minute.</summary>
     [JsonPropertyName("waitMs")]

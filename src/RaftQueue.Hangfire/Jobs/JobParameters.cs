@@ -4,7 +4,6 @@ using System.Text.Json;
 using Hangfire;
 using Hangfire.Common;
 using RaftQueue.Client;
-using RaftQueue.Client.Models;
 
 namespace RaftQueue.Hangfire;
 

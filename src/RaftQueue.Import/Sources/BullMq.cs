@@ -1,5 +1,4 @@
 using System.Text;
-using RaftQueue.Client;
 using RaftQueue.Client.Administration;
 using StackExchange.Redis;
 using static RaftQueue.Import.Sources.SourceValues;

@@ -30,7 +30,7 @@ internal sealed class SavedWork
             new QueueSettings
             {
                 MaxJobs = 1000,
-                Defaults = new JobDefaults { Lease = TimeSpan.FromMinutes(1) },
+                Defaults = new JobDefaults { LeaseDuration = TimeSpan.FromMinutes(1) },
             }
         );
         await client.PutScheduleAsync("saved", new NewSchedule(Queue) { Cron = "0 5 1 1 *", TimeZone = "Europe/Berlin" });
@@ -49,7 +49,9 @@ internal sealed class SavedWork
                 Retry = new RetryOptions { Base = TimeSpan.FromMilliseconds(1), Jitter = 0 },
             }
         );
-        work._held = Assert.Single(await client.Leases.LeaseAsync(new LeaseRequest(["held"]) { Lease = TimeSpan.FromHours(12) }));
+        work._held = Assert.Single(
+            await client.Leases.LeaseAsync(new LeaseRequest(["held"]) { LeaseDuration = TimeSpan.FromHours(12) })
+        );
         foreach (string path in s_paths)
             work._shown.Add(path, await ShowAsync(client, path));
         return work;

@@ -52,7 +52,7 @@ public sealed class ClockTests : QueueFixture
     public async Task ALeaseExpiresAtTheExactMillisecond()
     {
         await Client.EnqueueAsync("work", 1, new() { MaxAttempts = 1 });
-        Assert.Single(await Client.Leases.LeaseAsync(new LeaseRequest(["work"]) { Lease = TimeSpan.FromMinutes(1) }));
+        Assert.Single(await Client.Leases.LeaseAsync(new LeaseRequest(["work"]) { LeaseDuration = TimeSpan.FromMinutes(1) }));
         Clock.Advance(TimeSpan.FromMinutes(1) - Millisecond);
         Assert.Equal([JobState.Leased], States);
         Clock.Advance(Millisecond);

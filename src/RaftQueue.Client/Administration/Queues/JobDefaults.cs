@@ -7,5 +7,5 @@ public sealed record JobDefaults : JobSettings
 {
     /// <summary>The lease duration for workers that do not specify one.</summary>
     [JsonPropertyName("leaseMs")]
-    public TimeSpan? Lease { get; init; }
+    public TimeSpan? LeaseDuration { get; init; }
 }

@@ -29,7 +29,7 @@ internal sealed partial class JobRun
 
     /// <summary>Lists the job as stuck while a handler or a step outlasts its cancellation.</summary>
     /// <param name="stepTimeout">The time until a step is cancelled, or null for a handler that has just been cancelled.</param>
-    public async Task WatchAsync(Task ended, string subject, string cause, TimeSpan? stepTimeout = null)
+    public async Task WatchAsync(Task ended, string subject, string cause, TimeSpan? stepTimeout)
     {
         TimeSpan limit = stepTimeout.GetValueOrDefault() + TimeSpan.FromSeconds(StuckAfterSeconds);
         await ended.WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -57,6 +57,6 @@ internal sealed partial class JobRun
     {
         _handlerEnded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         string cause = RunningJob.IsCancelRequested ? "was cancelled" : "timed out or lost its lease";
-        return WatchAsync(_handlerEnded.Task, "handler", $"the job {cause}");
+        return WatchAsync(_handlerEnded.Task, "handler", $"the job {cause}", stepTimeout: null);
     }
 }

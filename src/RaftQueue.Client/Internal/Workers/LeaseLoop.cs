@@ -198,7 +198,7 @@ internal sealed partial class LeaseLoop(
         {
             MaxJobs = maxJobs,
             Prefetch = prefetch > 0 ? prefetch : null,
-            Lease = options.LeaseDuration,
+            LeaseDuration = options.LeaseDuration,
 
             // A request that reports outcomes does not long-poll, because that would delay their results. Neither does the first
             // request after a failure, which checks whether the cluster has recovered.

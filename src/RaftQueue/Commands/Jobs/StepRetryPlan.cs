@@ -23,7 +23,7 @@ internal sealed record StepRetryPlan(ResumeDocument State, string[] Finished, st
         if (later.FirstOrDefault(each => Keys.KindOf(each) != "step" && state.After.TryGet(each, out _)) is { } barrier)
             return new(state, [], $"The {Keys.Describe(barrier)} followed the error, and cannot be repeated. Enqueue a new job.");
 
-        ResumeDocument edited = state.WithoutHistory([.. failed.Union(later).Where(IsStep).Select(Keys.NameOf)]) with
+        ResumeDocument edited = state.WithoutHistory([.. failed.Concat(later).Where(IsStep).Select(Keys.NameOf)]) with
         {
             Steps = state.Steps.Without(IsLater),
             Contains = state.Contains.Without(later.Contains),
@@ -75,7 +75,7 @@ internal sealed record StepRetryPlan(ResumeDocument State, string[] Finished, st
             return state.KeysIn(outer);
         IEnumerable<string> failed = state.Failures.Entries.Select(step => Keys.Step(step.Name));
         IEnumerable<string> inner = state.Contains.Entries.SelectMany(each => each.Value);
-        return failed.Concat(state.After.Entries.Select(call => call.Name)).Except(inner);
+        return failed.Concat(state.After.Entries.Select(call => call.Name)).Except(inner, StringComparer.Ordinal);
     }
 
     private static string? OuterOf(ResumeDocument state, string key) =>

@@ -24,7 +24,7 @@ public interface IRaftQueueClient
     /// call completes when a majority of the nodes have stored the job. Concurrent calls share requests.
     /// </remarks>
     /// <exception cref="ArgumentException">
-    /// The job has no queue, or the payload is a list, which needs <c>EnqueueManyAsync</c>.
+    /// The job has no queue, or the payload is a list of typed jobs, which needs <c>EnqueueManyAsync</c>.
     /// </exception>
     /// <exception cref="NotSupportedException">A payload would lose data as JSON. The message names the member.</exception>
     /// <exception cref="RaftQueueException">

@@ -35,7 +35,7 @@ public sealed partial class RaftQueueClient
     )
     {
         ArgumentNullException.ThrowIfNull(queue);
-        return new BatchSender(this, options).SendAsync(queue, payloads, cancellationToken);
+        return new BatchSender(this, options?.ForQueue(queue)).SendAsync(queue, payloads, cancellationToken);
     }
 
     /// <inheritdoc/>

@@ -47,7 +47,7 @@ public sealed class JobOutbox(RaftQueueClient client, string? schema = null)
         T payload,
         EnqueueOptions? options,
         CancellationToken cancellationToken = default
-    ) => InsertAsync(connection, transaction, queue, client.ToJob(payload, options), cancellationToken);
+    ) => InsertAsync(connection, transaction, queue, client.ToJob(payload, options?.ForQueue(queue)), cancellationToken);
 
     /// <summary>Enqueues an object in the queue that its type declares with <see cref="JobOptionsAttribute"/>.</summary>
     /// <inheritdoc cref="EnqueueAsync{T}(DbConnection, DbTransaction, string, T, EnqueueOptions?, CancellationToken)"/>
@@ -107,7 +107,7 @@ public sealed class JobOutbox(RaftQueueClient client, string? schema = null)
     internal (string Queue, NewJob Job) Route<T>(T payload, EnqueueOptions? options) => client.Route(payload, options);
 
     internal Task<string> ToTextAsync<T>(string queue, T payload, EnqueueOptions? options) =>
-        ToTextAsync(queue, client.ToJob(payload, options));
+        ToTextAsync(queue, client.ToJob(payload, options?.ForQueue(queue)));
 
     /// <summary>Returns the value for the <c>job</c> column, which is the job in the format of the HTTP API.</summary>
     internal async Task<string> ToTextAsync(string queue, NewJob job)

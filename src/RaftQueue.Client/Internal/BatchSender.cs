@@ -94,6 +94,8 @@ internal sealed class BatchSender(RaftQueueClient client, EnqueueOptions? option
     private List<(string Queue, NewJob Job)> RouteMany<T>(string? queue, IEnumerable<T> payloads, EnqueueOptions? options)
     {
         ArgumentNullException.ThrowIfNull(payloads);
+        if (payloads is string)
+            throw new ArgumentException("A string would become one job per character. Use EnqueueAsync.", nameof(payloads));
         if (options?.Unique is not null)
         {
             throw new ArgumentException(

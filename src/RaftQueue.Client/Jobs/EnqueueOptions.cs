@@ -9,7 +9,7 @@ public sealed record EnqueueOptions : JobSettings
     private static readonly EnqueueOptions Empty = new();
 
     /// <summary>
-    /// The queue, instead of the one that the payload's type declares. Only for calls without a queue argument.
+    /// The queue, instead of the one that the payload's type declares. If the call has a queue argument, both must agree.
     /// </summary>
     public string? Queue { get; init; }
 
@@ -53,6 +53,17 @@ public sealed record EnqueueOptions : JobSettings
     {
         EnqueueOptions settings = HasRequestSettings ? this with { IdempotencyKey = null, WaitForCapacity = null } : this;
         return settings == Empty ? null : settings;
+    }
+
+    /// <summary>Returns the options for a call that has a queue argument.</summary>
+    internal EnqueueOptions ForQueue(string queue)
+    {
+        if (Queue is not null && Queue != queue)
+            throw new ArgumentException(
+                $"The call names the queue \"{queue}\", but its options name \"{Queue}\".",
+                nameof(queue)
+            );
+        return Queue is null ? this : this with { Queue = null };
     }
 
     /// <summary>Returns a job with these settings and no payload.</summary>

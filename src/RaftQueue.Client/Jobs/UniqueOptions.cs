@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>Deduplicates jobs: at most one job in a queue holds a given key.</summary>
+/// <summary>Deduplicates jobs: at most one job in a queue holds a given key, whatever its type.</summary>
 /// <param name="Key">The key, at most 256 bytes.</param>
 public sealed record UniqueOptions(string Key)
 {

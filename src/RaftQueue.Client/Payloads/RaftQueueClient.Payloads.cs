@@ -31,7 +31,7 @@ public sealed partial class RaftQueueClient
         CancellationToken cancellationToken = default
     )
     {
-        NewJob job = ToJob(payload, options?.WithoutRequestSettings());
+        NewJob job = ToJob(payload, options?.ForQueue(queue).WithoutRequestSettings());
         return EnqueueJobAsync(queue, job, options?.IdempotencyKey, options?.WaitForCapacity, cancellationToken);
     }
 

@@ -100,7 +100,9 @@ internal sealed class TypeCheck(JsonSerializerOptions options)
         RequireConstructor(info, path);
         FieldInfo[] data = [.. DataOf(info.Type)];
         JsonPropertyInfo[] restored = [.. info.Properties.Where(property => IsAssigned(property) || IsPopulated(info, property))];
-        if (!restored.Any(property => property.Get is not null) && data.Length > 0 && IsOfRuntime(info.Type))
+        // The fields of a struct without members, such as a typed id, are its value and not a cache.
+        bool isOpaque = IsOfRuntime(info.Type) || info is { Type.IsValueType: true, Properties: [] };
+        if (!restored.Any(property => property.Get is not null) && data.Length > 0 && isOpaque)
             throw Loss(path, $"{NameOf(info.Type)} has no member that can be set. Use another type, or add a JsonConverter.");
         foreach (FieldInfo field in data.Where(field => !restored.Contains(Find(info, field))))
         {

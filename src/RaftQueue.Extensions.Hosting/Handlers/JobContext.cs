@@ -61,7 +61,7 @@ public partial class JobContext
     /// </summary>
     /// <exception cref="PermanentFailureException">The payload cannot be serialized.</exception>
     public void Then<T>(string queue, T payload, EnqueueOptions? options = null) =>
-        _run.Then(queue, ToFollowUp(payload, options));
+        _run.Then(queue, ToFollowUp(payload, options?.ForQueue(queue)));
 
     /// <summary>
     /// Enqueues a follow-up job if this run succeeds, in the queue that its type declares with <see cref="JobOptionsAttribute"/>.
@@ -80,7 +80,7 @@ public partial class JobContext
 
     /// <inheritdoc cref="RunningJob.ThenIfDead"/>
     public void ThenIfDead<T>(string queue, T payload, EnqueueOptions? options = null) =>
-        _run.ThenIfDead(queue, ToFollowUp(payload, options));
+        _run.ThenIfDead(queue, ToFollowUp(payload, options?.ForQueue(queue)));
 
     /// <inheritdoc cref="RunningJob.ThenIfDead"/>
     /// <exception cref="ArgumentException">The type declares no queue, and the options name none.</exception>

@@ -33,7 +33,11 @@ internal sealed class OptionsReader<T>(string root, Dictionary<string, OptionsRe
                 .Where(entry => entry.Value is not null)
                 .Select(entry => entry.Key)
                 .Except(known, StringComparer.OrdinalIgnoreCase)
-                .Select(path => $"{path} is not a setting. {hint}"),
+                .Select(path =>
+                    setters.Keys.Contains(ConfigurationPath.GetSectionKey(path), StringComparer.OrdinalIgnoreCase)
+                        ? $"{path} configures nothing that this process has registered. {hint}"
+                        : $"{path} is not a setting. {hint}"
+                ),
         ];
         foreach ((string key, Setter set) in setters)
         {

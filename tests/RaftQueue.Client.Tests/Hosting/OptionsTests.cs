@@ -15,7 +15,7 @@ public sealed class OptionsTests
     [InlineData("Workers:mail:LeaseDuration", "30", "LeaseDuration must be a duration")]
     [InlineData("Workers:mail:LeaseDuration", "13:00:00", "LeaseDuration must be between")]
     [InlineData("Workers:mail:Concurency", "5", "RaftQueue:Workers:mail:Concurency is not a setting")]
-    [InlineData("Workers:mial:Concurrency", "5", "RaftQueue:Workers:mial:Concurrency is not a setting")]
+    [InlineData("Workers:mial:Concurrency", "5", "RaftQueue:Workers:mial:Concurrency configures nothing that this process has")]
     [InlineData("Workers", "5", "RaftQueue:Workers is not a setting")]
     public async Task AnInvalidWorkerSettingStopsTheHost(string key, string value, string expected)
     {

@@ -47,6 +47,23 @@ public sealed class EnqueueOptionsTests : QueueFixture
     }
 
     [Fact]
+    public async Task AQueueInTheOptionsMustAgreeWithTheArgument()
+    {
+        var options = new EnqueueOptions { Queue = "work" };
+        await Client.EnqueueAsync("work", 1, options);
+        await Client.EnqueueManyAsync("work", [2], options);
+        await Assert.ThrowsAsync<ArgumentException>(() => Client.EnqueueAsync("other", 3, options));
+        await Assert.ThrowsAsync<ArgumentException>(() => Client.EnqueueManyAsync("other", [4], options));
+        await Assert.ThrowsAsync<ArgumentException>(() => new JobOutbox(Client).ToTextAsync("other", 5, options));
+        Assert.Throws<ArgumentException>(() => new TestJobContext().Then("other", 6, options));
+        Assert.Equal([1, 2], Queue.Payloads<int>("work"));
+    }
+
+    [Fact]
+    public Task AStringIsNotAListOfPayloads() =>
+        Assert.ThrowsAsync<ArgumentException>(() => Client.EnqueueManyAsync("work", "abc"));
+
+    [Fact]
     public void EverySettingReachesTheJob()
     {
         var options = new EnqueueOptions

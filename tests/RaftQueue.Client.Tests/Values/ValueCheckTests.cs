@@ -41,6 +41,10 @@ public sealed class ValueCheckTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void AStructThatWouldBeWrittenAsAnEmptyObjectIsRejected() =>
+        Assert.Throws<NotSupportedException>(() => JsonText.From(new { Id = new OpaqueId("a") }));
+
+    [Fact]
     public void ASwitchTurnsTheCheckOffAndKeepsTuples()
     {
         const string Switch = "RaftQueue.Client.DisableValueCheck";
@@ -77,4 +81,9 @@ public sealed class ValueCheckTests(ITestOutputHelper output)
                 write();
                 return GC.GetAllocatedBytesForCurrentThread() - before;
             });
+
+    private readonly struct OpaqueId(string value)
+    {
+        public override string ToString() => value;
+    }
 }

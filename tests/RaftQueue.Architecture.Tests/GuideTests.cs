@@ -69,7 +69,8 @@ public sealed class GuideTests
 
     private const string Parameters = """
         IHostApplicationBuilder builder, RaftQueueClient client, JobContext context, string id, string[] files, DbDataSource database,
-        JobOutbox outbox, string connectionString, DbConnection connection, DbTransaction transaction, DbContext db, Order order
+        JobOutbox outbox, string connectionString, DbConnection connection, DbTransaction transaction, DbContext db, Order order,
+        RaftQueueAdministrationClient administration
         """;
 
     [Theory]
@@ -115,9 +116,8 @@ public sealed class GuideTests
                 nullableContextOptions: NullableContextOptions.Enable
             )
         );
-        Assert.Empty(
-            compilation.GetDiagnostics().Where(diagnostic => diagnostic.Severity == DiagnosticSeverity.Error).Select(Text)
-        );
+        string[] errors = [.. compilation.GetDiagnostics().Where(each => each.Severity == DiagnosticSeverity.Error).Select(Text)];
+        Assert.True(errors.Length == 0, string.Join('\n', errors));
     }
 
     private static string Text(Diagnostic error) =>
@@ -130,6 +130,8 @@ public sealed class GuideTests
         string folder = Path.ChangeExtension(entry, null);
         string reference = Path.Combine(Repository.Root, "docs", "reference", guide);
         string[] subpages = Directory.Exists(folder) ? Directory.GetFiles(folder, "*.md") : [];
+        // This page has its own types. CommonTasksTests compiles and runs its code.
+        subpages = Array.FindAll(subpages, page => Path.GetFileName(page) != "common-tasks.md");
         return File.Exists(reference) ? [entry, .. subpages, reference] : [entry, .. subpages];
     }
 

@@ -28,6 +28,15 @@ describe("a step", { concurrency: true }, () => {
     }
   });
 
+  test("waits for an inner step that it has not awaited", async (t) => {
+    const { state, result } = await runToEnd(t, async ({ step }) => {
+      let hasEnded = false;
+      await step("outer", () => void step("inner", () => delay(50).then(() => (hasEnded = true))));
+      return hasEnded;
+    });
+    assert.deepEqual([state, result], ["succeeded", true]);
+  });
+
   test("that is not awaited has its final error logged by the worker", async (t) => {
     for (const error of [new Error("down"), new PermanentError("down")]) {
       const messages = [];

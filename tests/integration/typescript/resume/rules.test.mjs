@@ -43,7 +43,6 @@ describe("a job is rejected for", { concurrency: true }, () => {
     ["a child that is not JSON", (job) => job.waitForJobs("a", [child(1n)]), /BigInt/],
     ["a success during a step", (job) => void job.step("a", forever), /while step "a"/],
     ["a success during a wait", (job) => void job.waitForJobs("a", [child(1)]), /while wait "a"/],
-    ["a step that ends before its inner step", (job) => job.step("a", () => void job.step("b", forever)), /while step "b"/],
     ["two events with one key", (job) => external(job, "a").then(() => external(job, "b")), /own key/],
     ["a shared event without a key", (job) => job.createExternal("a", { shared: true }), /needs a uniqueKey/],
     ["replacing an event", (job) => external(job, "a", { unique: { key: "k", onConflict: "replace" } }), /replace/],

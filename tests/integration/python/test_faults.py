@@ -125,7 +125,9 @@ class WorkerTests(Case):
         await self.running
         await until(lambda: self.payloads(follow_ups))
         self.assertEqual(([1], ["next"]), (runs, self.payloads(follow_ups)))
-        self.assertEqual(["first", "second"], [line.message for line in (await self.client.get_job_log(job_id)).lines])
+        # If the handler outlasts the probes that follow two lost responses, the worker adds a warning of its own.
+        lines = [line.message for line in (await self.client.get_job_log(job_id)).lines if line.level != "warning"]
+        self.assertEqual(["first", "second"], lines)
 
     async def test_unresolved_outcomes_are_repeated(self):
         proxy = await self.proxy(first("/ack", *[(200, {"results": [{"status": name}]}) for name in ("not_applied", "unknown")]))

@@ -1,29 +1,16 @@
 """Threads that never keep the interpreter from exiting."""
 
 import asyncio
-import contextlib
 import contextvars
 import os
 import queue
 import threading
 from collections import deque
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Coroutine
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, TypeVar
 
 _T = TypeVar("_T")
-_trackers: contextvars.ContextVar[tuple[set[Future[Any]], ...]] = contextvars.ContextVar("raftqueue_thread_calls", default=())
-
-
-@contextlib.contextmanager
-def track_thread_calls() -> Iterator[set[Future[Any]]]:
-    """Yields the unfinished calls that the block and its tasks have submitted to a `DaemonExecutor`. Threads change the set."""
-    calls: set[Future[Any]] = set()
-    token = _trackers.set((*_trackers.get(), calls))
-    try:
-        yield calls
-    finally:
-        _trackers.reset(token)
 
 
 class DaemonExecutor(ThreadPoolExecutor):
@@ -50,9 +37,6 @@ class DaemonExecutor(ThreadPoolExecutor):
                     future.set_exception(error)
 
         self.post(call)
-        for calls in _trackers.get():
-            calls.add(future)
-            future.add_done_callback(calls.discard)
         return future
 
     def post(self, call: Callable[[], None]) -> None:

@@ -135,31 +135,36 @@ class CalledStepTests(StepCase):
             self.assertEqual(((), ["TimeoutError"]), (worker.stuck_jobs, self.effects))
 
     async def test_compensation_waits_for_the_thread_of_a_step_that_timed_out(self):
-        may_end, worker = threading.Event(), Worker(self.queue)
+        may_end, worker, executor = threading.Event(), Worker(self.queue), ThreadPoolExecutor(1)
 
         def charge():
             may_end.wait()
             self.act("charge", OSError())
 
+        async def in_executor(function):
+            """The second call waits for the only thread, so the timeout must still cancel it."""
+            await asyncio.gather(*(asyncio.get_running_loop().run_in_executor(executor, function) for _ in range(2)))
+
         @worker.handler()
         async def handle(job):
             inner = (job.step_async, "inner") if job.payload == "nested" else ()
+            in_thread = in_executor if job.payload == "executor" else asyncio.to_thread
             try:
-                await job.with_step_options(timeout=0.5, attempts=1).step_async("charge", *inner, asyncio.to_thread, charge)
+                await job.with_step_options(timeout=0.5, attempts=1).step_async("charge", *inner, in_thread, charge)
             except StepError as error:
                 await self.step_async(job, error.type)
 
         self.effects = []
-        threading.Thread(target=worker.run, daemon=True).start()
+        threading.Thread(target=lambda: asyncio.run(worker.run_async()), daemon=True).start()
         self.addCleanup(worker.stop)
         self.addCleanup(may_end.set)
-        ids = [await self.enqueue(payload) for payload in ("direct", "nested")]
+        ids = [await self.enqueue(payload) for payload in ("direct", "nested", "executor")]
         await until(lambda: self.effects or len(worker.stuck_jobs) == len(ids))
         self.assertEqual([], self.effects)
         may_end.set()
         for job_id in ids:
             await self.result(job_id)
-        self.assertCountEqual(["charge", "TimeoutError"] * 2, self.effects)
+        self.assertCountEqual(["charge", "TimeoutError"] * 3, self.effects)
 
     async def test_a_blocking_step_rejects_a_coroutine_function(self):
         await self.expect_rejections(("'nap' returned a coroutine.*step_async", lambda job: job.step("nap", asyncio.sleep, 0)))

@@ -6,7 +6,6 @@ from collections.abc import Callable
 from typing import Any
 
 from .._invocation import await_ending, call_ending, unwrap
-from .._threads import track_thread_calls
 from .gate import REACTION_ITERATIONS, Gate
 from .holds import is_held
 from .run_control import RunControl
@@ -14,6 +13,7 @@ from .scope import Call
 from .step_calls import StepCalls
 from .step_options import StepPolicy
 from .step_result import StepResult
+from .thread_calls import track_thread_calls
 
 
 class Steps:
@@ -107,7 +107,7 @@ class Steps:
             await self.after_replays(is_body=True)
             if self._stored_sequence < control.decided_sequence:
                 await control.call_async(self._store(is_before_step=True))
-            with control.running(call), track_thread_calls() as thread_calls:
+            with control.running(call), track_thread_calls(is_enabled=call.policy.timeout_seconds is not None) as thread_calls:
                 async with asyncio.timeout(call.policy.timeout_seconds) as timeout:
                     ending = await await_ending(function)
                 if timeout.expired():  # A loop's timer can fire slightly early.

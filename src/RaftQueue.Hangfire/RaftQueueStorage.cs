@@ -23,6 +23,7 @@ public sealed class RaftQueueStorage : JobStorage
         Client = client;
         Locks = new ConcurrencyLimits(this);
         Leases = new LocalLeases(client);
+        Servers = new ServerList(client);
         _monitoring = new MonitoringApi(this);
         CreationFilters.Install();
     }
@@ -39,6 +40,8 @@ public sealed class RaftQueueStorage : JobStorage
 
     internal LocalLeases Leases { get; }
 
+    internal ServerList Servers { get; }
+
     /// <summary>How long the cluster keeps succeeded and deleted jobs.</summary>
     internal TimeSpan Retention => JobExpirationTimeout < JobCreation.Forever ? JobExpirationTimeout : JobCreation.Forever;
 
@@ -48,9 +51,9 @@ public sealed class RaftQueueStorage : JobStorage
     public override IStorageConnection GetConnection() => new StorageConnection(this);
 
     /// <summary>
-    /// Returns the monitoring API for the Hangfire jobs in the token's queues. The token must be allowed to read payloads. Each
-    /// list or count reads all jobs in its state. <c>Servers</c> and the counts by date or hour throw
-    /// <see cref="NotSupportedException"/>, and the number of servers in the statistics is -1.
+    /// Returns the monitoring API for the Hangfire jobs in the token's queues. The token must be allowed to read payloads.
+    /// Counts also include any other jobs in the same queues. The counts by date or hour throw
+    /// <see cref="NotSupportedException"/>.
     /// </summary>
     public override IMonitoringApi GetMonitoringApi() => _monitoring;
 

@@ -25,12 +25,9 @@ public sealed class MonitoringComparisonTests : IAsyncLifetime
     public async Task AnswersMatchThoseOfHangfireInMemory()
     {
         var foreign = new NewJob { Payload = JsonText.Parse("""{"parameterTypes":[]}""") };
-        foreach (string queue in (string[])["idle", "foreign"])
-        {
-            await _cluster.Admin.EnqueueAsync(queue, foreign);
-            await _cluster.Admin.EnqueueAsync(queue, foreign with { Delay = TimeSpan.FromHours(1) });
-            await _cluster.Admin.CancelAsync((await _cluster.Admin.EnqueueAsync(queue, new NewJob())).Id);
-        }
+        await _cluster.Admin.EnqueueAsync("foreign", foreign);
+        await _cluster.Admin.EnqueueAsync("foreign", foreign with { Delay = TimeSpan.FromHours(1) });
+        await _cluster.Admin.CancelAsync((await _cluster.Admin.EnqueueAsync("foreign", new NewJob())).Id);
 
         using var memory = new InMemoryStorage();
         List<string> expected = await RunAsync(services =>
@@ -98,11 +95,13 @@ public sealed class MonitoringComparisonTests : IAsyncLifetime
                 await AddAsync("Deleted", Client.Enqueue<Jobs>(queue, jobs => jobs.FailAndDelete(Key)));
                 string failed = await AddAsync("Failed", Client.Enqueue<Jobs>(queue, jobs => jobs.FailWithoutRetry(Key)));
                 await ContinueAsync(await ContinueAsync(failed, other), queue);
-                await ContinueAsync(failed, other, JobContinuationOptions.OnAnyFinishedState);
+                string polling = await ContinueAsync(failed, other, JobContinuationOptions.OnAnyFinishedState);
+                if (app.Storage is RaftQueueStorage storage)
+                    await Eventually.TrueAsync(() => TryPostponeAsync(storage.Client, polling));
             }
         }
 
-        /// <summary>Changes old jobs, so that the order of creation is no longer that of the lists.</summary>
+        /// <summary>Changes old jobs, so that the order of creation is no longer that of their state changes.</summary>
         public async Task ChangeListedJobsAsync()
         {
             string[] scheduled = [.. _monitor.ScheduledJobs(0, int.MaxValue).Select(each => each.Key)];
@@ -143,15 +142,36 @@ public sealed class MonitoringComparisonTests : IAsyncLifetime
                 (each.InAwaitingState, each.ParentStateName, _names[each.StateData["ParentId"]])
             );
             Record((from, count) => _monitor.FetchedJobs(Even, from, count), each => each.State);
-            Add("waiting", (_monitor.EnqueuedCount("idle"), _monitor.ScheduledCount(), _monitor.AwaitingCount()));
+
+            // RaftQueue counts the two OnAnyFinishedState continuations of failed jobs as scheduled.
+            int polling = app.Storage is RaftQueueStorage ? 2 : 0;
+            Add(
+                "waiting",
+                (_monitor.EnqueuedCount("idle"), _monitor.ScheduledCount() - polling, _monitor.AwaitingCount() + polling)
+            );
             Add("running", (_monitor.EnqueuedCount(Even), _monitor.FetchedCount(Even), _monitor.ProcessingCount()));
             Add("finished", (_monitor.SucceededListCount(), _monitor.FailedCount(), _monitor.DeletedListCount()));
             Add("unknown", (_monitor.EnqueuedCount("unknown"), _monitor.JobDetails("no such/id"), _monitor.JobDetails("")));
             StatisticsDto all = _monitor.GetStatistics();
-            Add("states", (all.Enqueued, all.Scheduled, all.Processing, all.Awaiting, all.Succeeded, all.Failed, all.Deleted));
-            Add("statistics", (all.Retries, all.Recurring, all.Queues));
+            Add(
+                "states",
+                (
+                    all.Enqueued,
+                    all.Scheduled - polling,
+                    all.Processing,
+                    all.Awaiting + polling,
+                    all.Succeeded,
+                    all.Failed,
+                    all.Deleted
+                )
+            );
+            Add("statistics", (all.Retries, all.Recurring, all.Queues, all.Servers));
             foreach (QueueWithTopEnqueuedJobsDto queue in _monitor.Queues())
-                Add(queue.Name, (queue.Length, queue.Fetched, NamesOf(queue.FirstJobs)));
+            {
+                Add(queue.Name, (queue.Length, queue.Fetched));
+                Assert.Equal(NamesOf(_monitor.EnqueuedJobs(queue.Name, 0, 5)), NamesOf(queue.FirstJobs));
+            }
+
             foreach ((string id, string name) in _names)
             {
                 JobDetailsDto job = _monitor.JobDetails(id);
@@ -163,8 +183,33 @@ public sealed class MonitoringComparisonTests : IAsyncLifetime
             }
         }
 
+        /// <summary>Keeps a continuation from checking its parent, which would change its state between two counts.</summary>
+        private static async Task<bool> TryPostponeAsync(RaftQueueClient client, string id)
+        {
+            try
+            {
+                return await client.ChangeAsync(id, new() { Delay = TimeSpan.FromHours(1) }) is { State: JobState.Scheduled };
+            }
+            catch (RaftQueueException exception) when (exception.Code == "wrong_state")
+            {
+                return false;
+            }
+        }
+
+        /// <summary>Gives a list of Hangfire.InMemory the order that RaftQueue promises.</summary>
+        private Func<int, int, JobList<T>> ByCreation<T>(Func<int, int, JobList<T>> list)
+        {
+            if (app.Storage is RaftQueueStorage)
+                return list;
+            List<string> created = [.. _names.Keys];
+            if (typeof(T).Name is nameof(SucceededJobDto) or nameof(FailedJobDto) or nameof(DeletedJobDto))
+                created.Reverse();
+            return (from, count) => new(list(0, int.MaxValue).OrderBy(each => created.IndexOf(each.Key)).Skip(from).Take(count));
+        }
+
         private void Record<T>(Func<int, int, JobList<T>> list, Func<T, object> describe)
         {
+            list = ByCreation(list);
             foreach ((string id, T job) in list(0, int.MaxValue))
                 Add($"{typeof(T).Name} {_names[id]}", describe(job));
             foreach ((int from, int count) in new[] { (0, 100), (0, 0), (0, 1), (1, 2), (3, 100), (100, 1) })

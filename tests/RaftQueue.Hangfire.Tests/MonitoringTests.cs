@@ -1,6 +1,7 @@
 using Hangfire.Storage;
 using Hangfire.Storage.Monitoring;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Time.Testing;
 using RaftQueue.Client;
 using RaftQueue.Client.Administration;
@@ -48,10 +49,10 @@ public sealed class MonitoringTests(Cluster cluster)
             .Select(job => job.Id)
             .Skip(1)
             .ToArrayAsync();
-        Assert.Equal(2100, Monitor.EnqueuedCount(Key));
+        Assert.Equal((2100, 2100), (Monitor.GetStatistics().Enqueued, Monitor.EnqueuedCount(Key)));
         Assert.True(app.Client.Requeue(first));
-        Assert.Equal([.. ids[1..], first], Monitor.EnqueuedJobs(Key, 1, int.MaxValue).Select(each => each.Key));
-        Assert.Equal(ids[3..5], Monitor.EnqueuedJobs(Key, 3, 2).Select(each => each.Key));
+        Assert.Equal(ids, Monitor.EnqueuedJobs(Key, 1, int.MaxValue).Select(each => each.Key));
+        Assert.Equal(ids[2..4], Monitor.EnqueuedJobs(Key, 3, 2).Select(each => each.Key));
         Assert.Throws<ArgumentOutOfRangeException>(() => Monitor.EnqueuedJobs(Key, -1, 1));
     }
 
@@ -67,7 +68,7 @@ public sealed class MonitoringTests(Cluster cluster)
         (string id, EnqueuedJobDto job) = Assert.Single(Monitor.EnqueuedJobs(Key, 0, int.MaxValue));
         Assert.Equal((true, true, "Gone"), (job.Job is null, job.LoadException is not null, job.InvocationData.Method));
         Assert.True(BackgroundJob.Delete(id));
-        Assert.Equal((0, 1), (Monitor.EnqueuedCount(Key), Monitor.DeletedListCount()));
+        Assert.Equal((0, 1), (Monitor.EnqueuedJobs(Key, 0, 10).Count, Monitor.DeletedListCount()));
     }
 
     [Fact]
@@ -82,7 +83,7 @@ public sealed class MonitoringTests(Cluster cluster)
         Assert.Contains(Monitor.DeletedJobs(0, 10), each => each.Key == id);
         await cluster.WaitForAsync(child, job => job.IsFinished);
         StatisticsDto statistics = Monitor.GetStatistics();
-        Assert.Equal((2, 2, 0, -1), (Monitor.DeletedListCount(), statistics.Deleted, statistics.Failed, statistics.Servers));
+        Assert.Equal((2, 2, 0, 1), (Monitor.DeletedListCount(), statistics.Deleted, statistics.Failed, statistics.Servers));
         Assert.Equal(["Deleted", "Processing", "Enqueued"], Monitor.JobDetails(id).History.Select(each => each.StateName));
     }
 
@@ -90,9 +91,14 @@ public sealed class MonitoringTests(Cluster cluster)
     public async Task MissingPermissionsAreAnErrorInsteadOfAnEmptyList()
     {
         await using App app = await App.StartAsync(await ConnectAsync(payloads: false));
+        new BackgroundJobClient(new RaftQueueStorage(cluster.Admin)).Schedule<Jobs>(
+            Key,
+            jobs => jobs.Say(Key, ""),
+            TimeSpan.FromHours(1)
+        );
         Assert.Contains(
             "payloads",
-            Assert.Throws<RaftQueueException>(() => Monitor.ScheduledJobs(0, 1)).Message,
+            Assert.Throws<InvalidOperationException>(() => Monitor.ScheduledJobs(0, 1)).Message,
             StringComparison.Ordinal
         );
     }
@@ -110,6 +116,7 @@ public sealed class MonitoringTests(Cluster cluster)
         );
         RecurringJob.AddOrUpdate<Jobs>("hourly", jobs => jobs.Say(Key, "hourly"), Cron.Hourly());
         Assert.Equal((0, 0), (Monitor.ScheduledCount(), Monitor.EnqueuedCount("default")));
+        Assert.Empty(Monitor.Servers());
         time.Advance(TimeSpan.FromMinutes(30));
         await Eventually.TrueAsync(() => Monitor.EnqueuedCount("default") == 1);
         await app.Services.GetRequiredService<TestQueue>().RunDueJobsAsync();
@@ -117,6 +124,46 @@ public sealed class MonitoringTests(Cluster cluster)
             "\"hourly\"",
             Monitor.JobDetails(Assert.Single(Monitor.SucceededJobs(0, 10)).Key).Properties["RecurringJobId"]
         );
+    }
+
+    [Fact]
+    public async Task ServersAreListedWhileIdleOrBusy()
+    {
+        RaftQueueClientOptions options = await ConnectAsync();
+        using var elsewhere = new RaftQueueClient(options);
+        await cluster.Admin.EnqueueAsync(Key, new NewJob());
+        await elsewhere.Leases.LeaseAsync(new([Key]) { Worker = "not-hangfire" });
+        Assert.Empty(SeenElsewhere());
+        await using App app = await App.StartAsync(services =>
+            services
+                .AddHangfire(config => config.UseRaftQueueStorage(options))
+                .AddRaftQueueHangfireServer(server => (server.Queues, server.WorkerCount) = ([Key], 1))
+        );
+        await Eventually.TrueAsync(() => SeenElsewhere().Count == 1);
+        ServerDto own = Assert.Single(Monitor.Servers());
+        Assert.Equal((1, Key), (own.WorkersCount, Assert.Single(own.Queues)));
+        app.Client.Enqueue<Jobs>(Key, jobs => jobs.WaitAsync(Key, null!, default));
+        await _trace.WaitForAsync(1);
+        ServerDto busy = Assert.Single(SeenElsewhere());
+        Assert.Equal((own.Name, Key), (busy.Name, Assert.Single(busy.Queues)));
+        Assert.Equal(own.Name, Assert.Single(Monitor.ProcessingJobs(0, 10)).Value.ServerId);
+        await app.Services.GetRequiredService<IHost>().StopAsync();
+        await Eventually.TrueAsync(() => Monitor.Servers().Count == 0);
+
+        IList<ServerDto> SeenElsewhere() => new RaftQueueStorage(elsewhere).GetMonitoringApi().Servers();
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(" ")]
+    [InlineData("..")]
+    [InlineData("bulk")]
+    [InlineData("123")]
+    public async Task AMalformedIdNamesNoJob(string id)
+    {
+        await using App app = await App.StartAsync(cluster.Options);
+        Assert.False(app.Client.Delete(id));
+        Assert.Null(Monitor.JobDetails(id));
     }
 
     /// <summary>The token hides the queues of other tests.</summary>

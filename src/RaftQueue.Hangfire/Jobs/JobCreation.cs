@@ -24,7 +24,12 @@ internal sealed class JobCreation(StorageConnection connection)
     private const int SpareAttempts = 100;
 
     private const int MaxRetries = 999_000;
-    private const int MaxTypeLength = 128;
+
+    /// <summary>
+    /// The attempts that Hangfire allows, for the dashboard and the command line. It is a tag, because a user who may not read
+    /// payloads needs it too.
+    /// </summary>
+    private const string AttemptsTag = "hangfire:attempts:";
 
     private readonly Dictionary<string, Dictionary<string, string?>> _parameters = new(StringComparer.Ordinal);
     private CreatingContext? _context;
@@ -126,11 +131,11 @@ internal sealed class JobCreation(StorageConnection connection)
     /// <summary>Returns the RaftQueue job for a method call, without its queue and due time.</summary>
     public NewJob Describe(HangfireJob job, JobPayload payload)
     {
-        string type = $"{job.Type.Name.Split('`')[0]}.{job.Method.Name}";
         int retries = FiltersOf<AutomaticRetryAttribute>(job).Select(retry => retry.Attempts).DefaultIfEmpty().Max();
         return new NewJob
         {
-            Type = type.Length <= MaxTypeLength ? type : type[^MaxTypeLength..],
+            Type = JobNames.TypeOf(job),
+            Tags = [$"{AttemptsTag}{retries + 1L}"],
             Payload = payload.ToJson(),
             Limits = connection.Storage.Locks.LimitsOf(job) is { Count: > 0 } limits ? limits : null,
             MaxAttempts = Math.Min(retries, MaxRetries) + SpareAttempts,

@@ -8,10 +8,16 @@ namespace RaftQueue.Hangfire;
 
 /// <summary>
 /// The payload of a Hangfire job. Hangfire serializes each argument to a string, which is embedded here as JSON, so that people
-/// can read, search and edit it. Jobs outlive a release of this package, so the members must stay compatible.
+/// can read, search and edit it. Jobs outlive a release of this package, so the members must stay compatible. The display
+/// name, the method and the arguments come first, because lists show them from the first 300 bytes.
 /// </summary>
 /// <param name="Type">The assembly-qualified name of the class.</param>
-internal sealed record JobPayload(string Type, string Method, string[] ParameterTypes, JsonText?[] Arguments)
+internal sealed record JobPayload(
+    string Type,
+    [property: JsonPropertyOrder(-2)] string Method,
+    string[] ParameterTypes,
+    [property: JsonPropertyOrder(-1)] JsonText?[] Arguments
+)
 {
     /// <summary>The deepest nesting that the server accepts in a payload.</summary>
     public const int MaxDepth = 64;
@@ -26,6 +32,10 @@ internal sealed record JobPayload(string Type, string Method, string[] Parameter
             RespectRequiredConstructorParameters = true,
             MaxDepth = MaxDepth + 1,
         };
+
+    /// <summary>The display name, formatted with the arguments that the job was created with.</summary>
+    [JsonPropertyOrder(-3)]
+    public string? DisplayName { get; init; }
 
     /// <summary>The indexes of the arguments that are stored as strings, because their serialized form is not JSON.</summary>
     public int[]? TextArguments { get; init; }
@@ -61,6 +71,7 @@ internal sealed record JobPayload(string Type, string Method, string[] Parameter
         ];
         return new JobPayload(data.Type, data.Method, JsonSerializer.Deserialize<string[]>(data.ParameterTypes)!, values)
         {
+            DisplayName = JobNames.DisplayNameOf(job),
             TextArguments = texts.Length > 0 ? texts : null,
             Queue = data.Queue,
             Parameters = parameters.Count > 0 ? parameters : null,

@@ -9,6 +9,10 @@ namespace RaftQueue.Hangfire;
 /// <summary>Presents a RaftQueue job in Hangfire's terms.</summary>
 internal static class StoredJob
 {
+    /// <summary>Returns null if there is no such job. Hangfire accepts any text as an id, even an empty one.</summary>
+    public static Task<JobInfo?> FindAsync(RaftQueueClient client, string id) =>
+        id.Length > 0 && id.All(char.IsAsciiLetterOrDigit) ? client.GetJobAsync(id) : Task.FromResult<JobInfo?>(null);
+
     public static JobData DataOf(JobInfo job) => DataOf(job, PayloadOf(job));
 
     public static JobData DataOf(JobInfo job, JobPayload? payload)
@@ -87,7 +91,7 @@ internal static class StoredJob
     /// <summary>Writes a parameter into the payload of a job that is not running, and returns the changed job.</summary>
     public static async Task<JobInfo> SetParameterAsync(RaftQueueClient client, string id, string name, string? value)
     {
-        while (await client.GetJobAsync(id).ConfigureAwait(false) is { } job && PayloadOf(job) is { } payload)
+        while (await FindAsync(client, id).ConfigureAwait(false) is { } job && PayloadOf(job) is { } payload)
         {
             if (job.State == JobState.Leased)
             {

@@ -5,70 +5,147 @@ using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Hangfire;
 
-/// <summary>
-/// Finds jobs by their state in Hangfire. The cluster's own counts and order cannot be used, because they include other
-/// producers' jobs, regard some continuations as dead, and follow creation instead of the last state change.
-/// </summary>
+/// <summary>Finds and counts jobs by their state in Hangfire.</summary>
 internal sealed class JobSearch(RaftQueueClient client, LocalLeases leases)
 {
-    private const int MinSortBatch = 1000;
+    private const int MaxPageSize = 1000;
+    private const int QueueSampleSize = 100;
+    private const int ResampleAfterMs = 60_000;
 
     /// <summary>Keeps most other jobs off the network. Only parsing the payload is conclusive.</summary>
     private static readonly JobFilter Candidates = new() { PayloadContains = "\"parameterTypes\"" };
 
+    private static readonly JobFilter ContinuationCandidates = new()
+    {
+        PayloadContains = $"\"{JobParameters.WaitingState}\":\"{AwaitingState.StateName}\"",
+    };
+
     private readonly ConcurrentDictionary<string, bool> _knownQueues = new(StringComparer.Ordinal);
+
+    /// <summary>The queues whose sample had only other jobs, each with the tick count of that sample.</summary>
+    private readonly ConcurrentDictionary<string, long> _foreignQueues = new(StringComparer.Ordinal);
 
     /// <summary>Returns null if the job does not exist, or is not a Hangfire job.</summary>
     public async Task<MonitoredJob?> FindAsync(string id) =>
-        await ClassifyAsync(await client.GetJobAsync(id).ConfigureAwait(false)).ConfigureAwait(false);
+        await ClassifyAsync(await StoredJob.FindAsync(client, id).ConfigureAwait(false)).ConfigureAwait(false);
 
-    /// <summary>Returns a page of the jobs in a state, and the number of all of them.</summary>
-    public async Task<(List<MonitoredJob> Page, long Total)> PageAsync(string state, string? queue, int from, int count)
+    /// <summary>Returns a page of the jobs in a state, in the order of creation, which is reversed for finished jobs.</summary>
+    public async Task<List<MonitoredJob>> PageAsync(string state, string? queue, int from, int count)
     {
-        int end = (int)Math.Min((long)from + count, int.MaxValue);
-        List<MonitoredJob> jobs = [];
-        long total = 0;
-        await foreach (MonitoredJob job in ListAsync(StatesOf(state), queue).ConfigureAwait(false))
-        {
-            if (job.State != state)
-                continue;
-            total++;
-            jobs.Add(job);
-
-            // Memory depends on the end of the page, not on the number of jobs.
-            if (jobs.Count > (2L * end) + MinSortBatch)
-                jobs = [.. Sort(jobs, state).Take(end)];
-        }
-
-        return ([.. Sort(jobs, state).Take(end).Skip(from)], total);
+        // A search for text reads every payload in the state, which pays off only if it excludes many jobs.
+        if (queue is null)
+            await QueuesAsync().ConfigureAwait(false);
+        JobFilter filter =
+            state == AwaitingState.StateName ? ContinuationCandidates
+            : queue is null && !_foreignQueues.IsEmpty ? Candidates
+            : new();
+        bool newestFirst = state is "Succeeded" or "Failed" or "Deleted";
+        return await ListAsync(filter with { States = StatesOf(state) }, queue, newestFirst, (long)from + count)
+            .Where(job => job.State == state)
+            .Skip(from)
+            .Take(count)
+            .ToListAsync()
+            .ConfigureAwait(false);
     }
 
-    /// <summary>Lists the Hangfire jobs that have one of these states in the cluster. Null matches any state or queue.</summary>
-    public async IAsyncEnumerable<MonitoredJob> ListAsync(JobState[]? states, string? queue)
+    /// <summary>
+    /// Counts the jobs in the given states, in one queue or in all of Hangfire's. The queues' counters are corrected for the two
+    /// kinds of jobs that Hangfire sees differently: leased jobs, which may be prefetched or deleted, and dead continuations.
+    /// </summary>
+    public async Task<Dictionary<string, long>> CountAsync(string? queue, params string[] states)
     {
-        JobFilter filter = states is null ? Candidates : Candidates with { States = states };
+        // This comes first, because it waits for the outcomes that this process has yet to report.
+        List<MonitoredJob> started = states.Any(state => state is "Enqueued" or "Processing" or "Deleted")
+            ? await InStateAsync(Candidates, JobState.Leased).ConfigureAwait(false)
+            : [];
+        List<QueueInfo> queues = await QueuesAsync(queue).ConfigureAwait(false);
+        List<MonitoredJob> dead =
+            Sum(counts => counts.Dead) > 0 && states.Any(state => state is "Failed" or "Awaiting" or "Deleted")
+                ? await InStateAsync(ContinuationCandidates, JobState.Dead).ConfigureAwait(false)
+                : [];
+        return states.ToDictionary(state => state, CountOf, StringComparer.Ordinal);
+
+        long CountOf(string state) =>
+            state switch
+            {
+                "Enqueued" => Sum(counts => counts.Ready) + Math.Max(0, Sum(counts => counts.Leased) - started.Count),
+                "Scheduled" => Sum(counts => counts.Scheduled),
+                "Processing" => started.Count(job => job.State == state),
+                "Succeeded" => Sum(counts => counts.Succeeded),
+                "Failed" => Math.Max(0, Sum(counts => counts.Dead) - dead.Count(job => job.State != state)),
+                "Deleted" => Sum(counts => counts.Cancelled) + started.Concat(dead).Count(job => job.State == state),
+                _ => Sum(counts => counts.Blocked) + dead.Count(job => job.State == state),
+            };
+
+        long Sum(Func<JobCounts, long> count) => queues.Sum(each => count(each.Counts));
+
+        ValueTask<List<MonitoredJob>> InStateAsync(JobFilter filter, JobState state) =>
+            ListAsync(filter with { States = [state] }, queue, newestFirst: false, MaxPageSize)
+                .Where(job => job.Job.State == state)
+                .ToListAsync();
+    }
+
+    /// <summary>Returns the named queue, or else the queues in which a Hangfire job has been seen, ordered by name.</summary>
+    public async Task<List<QueueInfo>> QueuesAsync(string? name = null)
+    {
+        if (name is not null)
+            return await client.Administration.GetQueueAsync(name).ConfigureAwait(false) is { } named ? [named] : [];
+        long now = Environment.TickCount64;
+        foreach (KeyValuePair<string, long> stale in _foreignQueues.Where(each => now - each.Value > ResampleAfterMs))
+            _foreignQueues.TryRemove(stale);
+        List<QueueInfo> queues = [];
+        foreach (QueueInfo queue in await client.Administration.GetQueuesAsync().ConfigureAwait(false))
+        {
+            if (_knownQueues.ContainsKey(queue.Name) || await HasRecentJobAsync(queue.Name).ConfigureAwait(false))
+            {
+                _knownQueues.TryAdd(queue.Name, true);
+                queues.Add(queue);
+            }
+        }
+
+        return [.. queues.OrderBy(queue => queue.Name, StringComparer.Ordinal)];
+    }
+
+    /// <summary>Samples a queue, because proving that it has no Hangfire job would read all of its payloads.</summary>
+    private async Task<bool> HasRecentJobAsync(string queue)
+    {
+        if (_foreignQueues.ContainsKey(queue))
+            return false;
+        List<JobInfo> sample = await ReadAsync(new() { Queue = queue }, newestFirst: true, QueueSampleSize)
+            .Take(QueueSampleSize)
+            .ToListAsync()
+            .ConfigureAwait(false);
+        if (sample.Exists(job => StoredJob.PayloadOf(job) is not null))
+            return true;
+        if (sample.Count > 0)
+            _foreignQueues[queue] = Environment.TickCount64;
+        return false;
+    }
+
+    private async IAsyncEnumerable<MonitoredJob> ListAsync(JobFilter filter, string? queue, bool newestFirst, long wanted)
+    {
         if (queue is not null)
             filter = filter with { Queue = queue };
-        await foreach (JobInfo listed in client.Administration.ListJobsAsync(filter).ConfigureAwait(false))
+        await foreach (JobInfo listed in ReadAsync(filter, newestFirst, wanted).ConfigureAwait(false))
         {
             if (await ClassifyAsync(listed).ConfigureAwait(false) is { } job)
                 yield return job;
         }
     }
 
-    /// <summary>Returns the existing queues in which a Hangfire job has been seen, ordered by name.</summary>
-    public async Task<List<QueueInfo>> QueuesAsync()
+    /// <summary>Reads <paramref name="wanted"/> jobs, and then ever larger pages while the caller needs more.</summary>
+    private async IAsyncEnumerable<JobInfo> ReadAsync(JobFilter filter, bool newestFirst, long wanted)
     {
-        List<QueueInfo> queues = [];
-        foreach (QueueInfo queue in await client.Administration.GetQueuesAsync().ConfigureAwait(false))
+        for (string? cursor = ""; cursor is not null; )
         {
-            if (
-                _knownQueues.ContainsKey(queue.Name) || await ListAsync(states: null, queue.Name).AnyAsync().ConfigureAwait(false)
-            )
-                queues.Add(queue);
+            long limit = Math.Clamp(wanted, 1, MaxPageSize);
+            string path = $"v1/jobs?limit={limit}{(newestFirst ? "&order=newest" : "")}{filter.ToQuery()}{cursor}";
+            Page page = await client.Api.PagesAsync(path, CancellationToken.None).FirstAsync().ConfigureAwait(false);
+            foreach (JobInfo job in page.Jobs!)
+                yield return job;
+            wanted += page.Jobs.Count;
+            cursor = page.Next is { } next ? "&cursor=" + Uri.EscapeDataString(next) : null;
         }
-
-        return [.. queues.OrderBy(queue => queue.Name, StringComparer.Ordinal)];
     }
 
     /// <summary>Returns the states that a job can have in the cluster while it has the given state in Hangfire.</summary>
@@ -83,11 +160,6 @@ internal sealed class JobSearch(RaftQueueClient client, LocalLeases leases)
             "Deleted" => [JobState.Cancelled, JobState.Leased, JobState.Dead],
             _ => [JobState.Blocked, JobState.Dead, JobState.Scheduled, JobState.Ready, JobState.Leased],
         };
-
-    private static IEnumerable<MonitoredJob> Sort(List<MonitoredJob> jobs, string state) =>
-        state is "Succeeded" or "Failed" or "Deleted"
-            ? jobs.OrderByDescending(job => job.Since).ThenByDescending(job => job.Job.Id, StringComparer.Ordinal)
-            : jobs.OrderBy(job => job.Since);
 
     private async Task<MonitoredJob?> ClassifyAsync(JobInfo? job)
     {

@@ -27,8 +27,6 @@ internal sealed class MonitoredJob(JobInfo job, JobPayload payload, string state
             } ?? job.CreatedAt
         ).UtcDateTime;
 
-    public bool IsWaitingForRetry => state == ScheduledState.StateName && job.Attempts is [.., { Outcome: "failed" }];
-
     private JobData Data => field ??= StoredJob.DataOf(job, payload);
 
     private IDictionary<string, string> Fields => field ??= StoredJob.StateOf(job, state).Data;

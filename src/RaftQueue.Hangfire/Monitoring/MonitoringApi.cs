@@ -6,13 +6,10 @@ using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Hangfire;
 
-/// <summary>Answers Hangfire's monitoring API from the cluster's job listings. Thread-safe.</summary>
+/// <summary>Answers Hangfire's monitoring API from the cluster's counters and job listings. Thread-safe.</summary>
 internal sealed class MonitoringApi(RaftQueueStorage storage) : JobStorageMonitor
 {
     private const int FirstJobsPerQueue = 5;
-
-    /// <summary>The number of servers is a plain property that cannot throw, and 0 would claim that none is running.</summary>
-    private const int UnknownServers = -1;
 
     private readonly JobSearch _search = new(storage.Client, storage.Leases);
 
@@ -73,17 +70,18 @@ internal sealed class MonitoringApi(RaftQueueStorage storage) : JobStorageMonito
     public override JobDetailsDto? JobDetails(string jobId)
     {
         ArgumentNullException.ThrowIfNull(jobId);
-        return jobId.Length == 0 ? null : Find(jobId)?.ToDetails(storage.Retention);
+        return Find(jobId)?.ToDetails(storage.Retention);
     }
 
     public override IList<QueueWithTopEnqueuedJobsDto> Queues() =>
-        [.. Blocking.Wait(_search.QueuesAsync).Select(queue => Describe(queue.Name))];
+        [.. Blocking.Wait(() => _search.QueuesAsync()).Select(queue => Describe(queue.Name))];
 
-    /// <summary>Health checks poll this, so it does not read the succeeded jobs, which are usually the majority.</summary>
     public override StatisticsDto GetStatistics()
     {
-        (Dictionary<string, long> counts, long retries) = Blocking.Wait(CountAllButSucceededAsync);
-        List<QueueInfo> queues = Blocking.Wait(_search.QueuesAsync);
+        Dictionary<string, long> counts = Blocking.Wait(() =>
+            _search.CountAsync(queue: null, "Enqueued", "Scheduled", "Processing", "Awaiting", "Failed", "Deleted")
+        );
+        List<QueueInfo> queues = Blocking.Wait(() => _search.QueuesAsync());
         using var connection = new StorageConnection(storage);
         return new StatisticsDto
         {
@@ -94,14 +92,14 @@ internal sealed class MonitoringApi(RaftQueueStorage storage) : JobStorageMonito
             Failed = counts.GetValueOrDefault(FailedState.StateName),
             Deleted = counts.GetValueOrDefault(DeletedState.StateName),
             Succeeded = queues.Sum(queue => queue.SucceededTotal),
-            Retries = retries,
+            Retries = queues.Sum(queue => queue.Retrying),
             Recurring = connection.GetSetCount(RecurringJobs.SetKey),
             Queues = queues.Count,
-            Servers = UnknownServers,
+            Servers = Servers().Count,
         };
     }
 
-    public override IList<ServerDto> Servers() => throw Unsupported.ServerList();
+    public override IList<ServerDto> Servers() => Blocking.Wait(storage.Servers.ListAsync);
 
     public override IDictionary<DateTime, long> SucceededByDatesCount() => throw Unsupported.Graphs();
 
@@ -120,40 +118,20 @@ internal sealed class MonitoringApi(RaftQueueStorage storage) : JobStorageMonito
 
     private MonitoredJob? Find(string id) => Blocking.Wait(() => _search.FindAsync(id));
 
-    private long Count(string state, string? queue = null) =>
-        Blocking.Wait(() => _search.PageAsync(state, queue, from: 0, count: 0)).Total;
+    private long Count(string state, string? queue = null) => Blocking.Wait(() => _search.CountAsync(queue, state))[state];
 
     private List<MonitoredJob> Page(string state, int from, int count, string? queue = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(from);
         ArgumentOutOfRangeException.ThrowIfNegative(count);
-        return Blocking.Wait(() => _search.PageAsync(state, queue, from, count)).Page;
+        return Blocking.Wait(() => _search.PageAsync(state, queue, from, count));
     }
 
-    private QueueWithTopEnqueuedJobsDto Describe(string queue)
-    {
-        (List<MonitoredJob> first, long total) = Blocking.Wait(() =>
-            _search.PageAsync(EnqueuedState.StateName, queue, from: 0, FirstJobsPerQueue)
-        );
-        return new QueueWithTopEnqueuedJobsDto
+    private QueueWithTopEnqueuedJobsDto Describe(string queue) =>
+        new()
         {
             Name = queue,
-            Length = total,
-            FirstJobs = ListOf(first, job => job.ToEnqueued()),
+            Length = EnqueuedCount(queue),
+            FirstJobs = EnqueuedJobs(queue, from: 0, FirstJobsPerQueue),
         };
-    }
-
-    private async Task<(Dictionary<string, long> Counts, long Retries)> CountAllButSucceededAsync()
-    {
-        var counts = new Dictionary<string, long>(StringComparer.Ordinal);
-        long retries = 0;
-        JobState[] states = [.. Enum.GetValues<JobState>().Where(state => state is not (JobState.Unknown or JobState.Succeeded))];
-        await foreach (MonitoredJob job in _search.ListAsync(states, queue: null).ConfigureAwait(false))
-        {
-            counts[job.State] = counts.GetValueOrDefault(job.State) + 1;
-            retries += job.IsWaitingForRetry ? 1 : 0;
-        }
-
-        return (counts, retries);
-    }
 }

@@ -133,6 +133,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
         };
         _logger.LogInformation("Processing queues {Queues} with {Workers} workers", QueueNames, options.Concurrency);
         JobHandler handler = _storage.Leases.Track(_executor.ServerId, HandleAsync);
+        _storage.Servers.OnStarted(options);
         while (!stop.IsCancellationRequested)
         {
             try
@@ -142,7 +143,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
             {
-                return;
+                break;
             }
             catch (Exception exception)
             {
@@ -151,6 +152,8 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
                 await Task.Delay(RestartDelay, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
+
+        _storage.Servers.OnStopped(options.Name);
     }
 
     private void TrackHealth(Exception? error)

@@ -150,7 +150,7 @@ internal class StorageConnection(RaftQueueStorage storage) : JobStorageConnectio
 
     private JobInfo? Read(string jobId)
     {
-        JobInfo? job = Blocking.Wait(() => storage.Client.GetJobAsync(jobId));
+        JobInfo? job = Blocking.Wait(() => StoredJob.FindAsync(storage.Client, jobId));
         if (job is not null)
             _observed[jobId] = job;
         return job;

@@ -27,12 +27,6 @@ internal static class Unsupported
             "Use the dashboard that every RaftQueue node serves, or the nodes' metrics."
         );
 
-    public static NotSupportedException ServerList() =>
-        Feature(
-            "listing servers, because they do not register with the cluster",
-            "Use the health check of AddRaftQueueClient, or the dashboard that every RaftQueue node serves."
-        );
-
     public static NotSupportedException Server() =>
         Feature("Hangfire's own server", "Replace AddHangfireServer or UseHangfireServer with AddRaftQueueHangfireServer.");
 

@@ -1,4 +1,6 @@
 // Formats numbers, times and durations for display.
+import { hangfireAttempt } from './views/hangfire.js';
+
 const grouped = new Intl.NumberFormat(undefined, { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat(undefined, { notation: 'compact', maximumFractionDigits: 1 });
 const precise = new Intl.NumberFormat(undefined, { maximumSignificantDigits: 2 });
@@ -103,7 +105,8 @@ const idsAndNumbers = new RegExp(
 export const withoutIds = (error) => error.replace(idsAndNumbers, (_, statusCode) => statusCode ?? '#');
 
 /** Returns a text such as "3 of 25". The attempts that failed before a job last progressed do not count, and raise the limit. */
-export function attemptOfLimit({ state, attempt, maxAttempts, failures }) {
+export function attemptOfLimit(job) {
+  const { state, attempt, maxAttempts, failures } = job;
   const counted = failures < maxAttempts && ['leased', 'succeeded', 'cancelled'].includes(state) ? failures + 1 : failures;
-  return `${attempt} of ${maxAttempts + Math.max(0, attempt - counted)}`;
+  return hangfireAttempt(job) ?? `${attempt} of ${maxAttempts + Math.max(0, attempt - counted)}`;
 }

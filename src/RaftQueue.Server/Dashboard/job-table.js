@@ -10,7 +10,7 @@ import { WhyWaiting } from './waiting.js';
 
 /** The job fields that the table requests from the cluster. */
 export const shownFields =
-  'type,source,queue,state,reason,limit,attempt,maxAttempts,failures,version,' +
+  'type,tags,source,queue,state,reason,limit,attempt,maxAttempts,failures,version,' +
   'createdAt,runAt,startedAt,finishedAt,error,payloadPreview,contentType';
 
 /**

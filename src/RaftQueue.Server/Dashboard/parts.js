@@ -3,6 +3,7 @@ import { html, useEffect, useRef, useState } from './lib/preact.js';
 import { to } from './address.js';
 import { dateTime, relative, shortId } from './format.js';
 import { session } from './session.js';
+import { callLines } from './views/hangfire.js';
 
 /**
  * The states by which jobs are counted and listed. A retrying job is waiting for another attempt after a failure. The cluster
@@ -41,7 +42,7 @@ export const JobName = ({ job }) => html`
   ${
     job.payloadHidden
       ? html`<span class="clip quiet">Payload hidden</span>`
-      : html`<code class="clip quiet">${job.payloadPreview ?? job.contentType ?? 'bytes'}</code>`
+      : (callLines(job) ?? html`<code class="clip quiet">${job.payloadPreview ?? job.contentType ?? 'bytes'}</code>`)
   }`;
 
 /** Text with a button that copies it to the clipboard. */

@@ -117,9 +117,6 @@ internal static class Differences
         yield return new("Hangfire's dashboard, and the monitoring API's counts by date or hour", "True", Throws, run =>
             Done(Try(() => run.App.Storage.GetMonitoringApi().HourlyFailedJobs() is not null))
         );
-        yield return new("The monitoring API's `Servers`", "True", Throws, run =>
-            Done(Try(() => run.App.Storage.GetMonitoringApi().Servers() is not null))
-        );
         yield return new("`AcquireDistributedLock`", "Succeeded", "Failed", async run =>
             await run.OneOfAsync(run.Client.Enqueue<Jobs>(jobs => jobs.Lock(run.Key, null!)), "Succeeded", "Failed")
         );

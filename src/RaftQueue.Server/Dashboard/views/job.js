@@ -18,6 +18,7 @@ import { isAccessible, may, mayEdit } from '../session.js';
 import { isRejected } from '../job-lists.js';
 import { WhyWaiting } from '../waiting.js';
 import { CeleryTask } from './celery-task.js';
+import { HangfireCall, describeCall } from './hangfire.js';
 
 const readJob = (path) => get(path, parseJob);
 
@@ -38,7 +39,7 @@ export function Job({ id }) {
     !job.movedTo &&
     html`<button type="button" onClick=${() => setEditing(true)}>${job.state === 'dead' ? 'Edit and retry' : 'Edit'}</button>`;
   return html`
-    <${Heading} title=${job.type ?? 'Job'}>
+    <${Heading} title=${describeCall(job)?.name || (job.type ?? 'Job')}>
       ${mayComplete && html`<${ExternalButtons} key=${job.id} job=${job} path=${path} refresh=${refresh} />`}
       ${may('operate') && !error && !isEditing && html`<${Buttons} job=${job} path=${path} refresh=${refresh} />`}
     <//>
@@ -52,6 +53,7 @@ export function Job({ id }) {
     <div class="columns">
       <${Facts} job=${job} flow=${flow.data} />
       <div>
+        <${HangfireCall} job=${job} />
         <${CeleryTask} payload=${job.payload} />
         ${
           job.payloadHidden

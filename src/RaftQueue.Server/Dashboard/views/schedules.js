@@ -7,6 +7,7 @@ import { Action, Empty, Failure, Heading, State, Time } from '../parts.js';
 import { exact, restrictsBothDays, ScheduleForm } from '../schedule-form.js';
 import { isAccessible, may, mayEdit } from '../session.js';
 import { WhyWaiting } from '../waiting.js';
+import { callLines, isManual, titleOf } from './hangfire.js';
 
 const dayMs = 86_400_000;
 const read = (path) => get(path, (text) => JSON.parse(text, exact));
@@ -51,7 +52,7 @@ export function Schedules() {
  * 24 hours, only the next run is listed, together with the schedule's frequency.
  */
 function Upcoming({ schedules }) {
-  const active = schedules.filter((schedule) => !schedule.paused);
+  const active = schedules.filter((schedule) => !schedule.paused && !isManual(schedule));
   const end = Date.now() + dayMs;
   const runs = active
     .flatMap((schedule) => {
@@ -68,13 +69,17 @@ function Upcoming({ schedules }) {
       <h2>Next 24 hours</h2>
       ${
         runs.length === 0 &&
-        html`<p>No runs are scheduled. ${next ? html`The next run is <${Time} at=${next} />.` : 'All schedules are paused.'}</p>`
+        html`<p>No runs are scheduled. ${
+          next
+            ? html`The next run is <${Time} at=${next} />.`
+            : schedules.every((one) => one.paused) && 'All schedules are paused.'
+        }</p>`
       }
       <ol class="runs">${runs.map(
         ({ schedule, at, isFrequent }) => html`
         <li key=${schedule.name + at}>
           <strong>${clock(at)}</strong>
-          <span>${schedule.name} <span
+          <span>${titleOf(schedule)} <span
             class="quiet">in queue ${schedule.queue}${isFrequent && `, then ${frequency(schedule)}`}</span></span>
           <span class="quiet"><${Time} at=${at} /></span>
         </li>`,
@@ -128,23 +133,27 @@ function Row({ schedule, edit, refresh }) {
   };
   return html`
     <tr>
-      <td data-label="Schedule"><span><strong>${name}</strong> ${
+      <td data-label="Schedule"><span><strong title=${name}>${titleOf(schedule)}</strong> ${
         paused &&
         html`<span
         class="state paused">paused</span>`
-      }</span></td>
+      }${callLines(schedule.job, JSON.stringify(schedule.job.payload))}</span></td>
       <td data-label="Runs"><span>${
         cron
           ? html`<code>${cron}</code><br /><small>${timeZone}${restrictsBothDays(cron) && `, ${DAY_MATCH[dayMatch]}`}</small>`
-          : frequency(schedule)
+          : isManual(schedule)
+            ? 'only when triggered'
+            : frequency(schedule)
       }</span></td>
       <td data-label="Queue"><a href=${to('queues', queue)}>${queue}</a></td>
       <td data-label="Next run"><span>${
         paused
           ? 'None while paused'
-          : next
-            ? html`<${Time} at=${next} /><br /><small>${day(next)}${inScheduleZone(next, timeZone)}</small>`
-            : 'No more runs'
+          : isManual(schedule)
+            ? 'None'
+            : next
+              ? html`<${Time} at=${next} /><br /><small>${day(next)}${inScheduleZone(next, timeZone)}</small>`
+              : 'No more runs'
       }</span></td>
       <td data-label="Last job"><span>
         ${lastJob ? html`<${LastJob} key=${lastJob} id=${lastJob} />` : 'None yet'}
@@ -165,7 +174,7 @@ function Row({ schedule, edit, refresh }) {
         }
         <${Action} label="Delete ${name}" kind="danger" press=${act('DELETE')}
           question=${{
-            title: `Delete ${name}?`,
+            title: `Delete ${titleOf(schedule)}?`,
             text: 'The schedule will stop enqueuing jobs. Existing jobs are not affected.',
             yes: 'Delete',
           }}>Delete<//>

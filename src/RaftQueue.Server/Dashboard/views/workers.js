@@ -11,7 +11,8 @@ import { isRestricted } from '../session.js';
 
 const maxJobs = 1000;
 const maxMissing = 5;
-const shownFields = 'type,queue,state,attempt,maxAttempts,failures,startedAt,cancelRequested,lease,payloadPreview,contentType';
+const shownFields =
+  'type,tags,queue,state,attempt,maxAttempts,failures,startedAt,cancelRequested,lease,payloadPreview,contentType';
 const betweenRequestsMs = 10_000;
 const evictAfterMs = 600_000;
 const noName = 'Unnamed worker';

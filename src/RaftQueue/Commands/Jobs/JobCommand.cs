@@ -156,7 +156,7 @@ internal static class JobCommand
 
     private static void Write(JobInfo job)
     {
-        foreach ((string name, string? value) in Fields(job))
+        foreach ((string name, string? value) in Fields(job, HangfireJobs.Describe(job, job.Payload?.Text)))
         {
             if (value is not null)
                 Colored.WriteLine(Console.Out, $"{name + ":", -11} ", value, name == "state" ? Color(job.State) : null);
@@ -174,11 +174,13 @@ internal static class JobCommand
         }
     }
 
-    private static (string Name, string? Value)[] Fields(JobInfo job) =>
+    private static (string Name, string? Value)[] Fields(JobInfo job, (string? Name, string? Call) hangfire) =>
         [
             ("id", job.Id),
             ("queue", job.Queue),
             ("type", job.Type),
+            ("name", hangfire.Name),
+            ("call", hangfire.Call),
             (
                 "state",
                 StateName(job.State)
@@ -190,7 +192,7 @@ internal static class JobCommand
                     + (job.CancelRequested ? ", cancellation requested" : "")
             ),
             ("priority", $"{job.Priority}"),
-            ("attempt", $"{job.Attempt} of {job.AttemptLimit}"),
+            ("attempt", HangfireJobs.AttemptOfLimit(job)),
             ("created", Times.Text(job.CreatedAt)),
             ("source", job.Source),
             ("due", Times.Text(job.RunAt)),

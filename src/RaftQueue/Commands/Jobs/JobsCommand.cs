@@ -12,7 +12,8 @@ namespace RaftQueue.Commands;
 internal sealed class JobsCommand
 {
     private const string ShownFields =
-        "queue,type,group,state,reason,limit,attempt,maxAttempts,failures,createdAt,startedAt,finishedAt,movedTo,error";
+        "queue,type,group,state,reason,limit,attempt,maxAttempts,failures,createdAt,startedAt,finishedAt,movedTo,error,"
+        + "tags,payloadPreview";
 
     private readonly Argument<string?> _queue = new("QUEUE")
     {
@@ -207,7 +208,7 @@ internal sealed class JobsCommand
 
     private async Task<int> ListAsync(ClientCommand run, bool newestFirst, int limit)
     {
-        var table = new TextTable("ID", "QUEUE", "TYPE", "GROUP", "STATE", "ATTEMPT", "CREATED", "DURATION", "ERROR");
+        var table = new TextTable("ID", "QUEUE", "TYPE", "CALL", "GROUP", "STATE", "ATTEMPT", "CREATED", "DURATION", "ERROR");
         string fields = run.IsJson ? "" : "&fields=" + ShownFields;
         JobFilter filter = Filter(run.Parsed);
         string path =
@@ -221,7 +222,7 @@ internal sealed class JobsCommand
             if (run.IsJson)
                 JsonLine.Write(job);
             else
-                Add(table, job.Deserialize(ClientJson.Default.JobInfo)!);
+                Add(table, job.Deserialize(ClientJson.Default.JobInfo)!, PreviewOf(job));
         }
 
         if (!run.IsJson)
@@ -231,11 +232,17 @@ internal sealed class JobsCommand
         return ExitCode.Success;
     }
 
-    private static void Add(TextTable table, JobInfo job) =>
+    private static string? PreviewOf(JsonElement job) =>
+        job.TryGetProperty("payloadPreview", out JsonElement preview) ? preview.GetString() : null;
+
+    private static void Add(TextTable table, JobInfo job, string? preview)
+    {
+        (string? name, string? call) = HangfireJobs.Describe(job, preview);
         table.Add(
             job.Id,
             job.Queue,
             job.Type ?? "",
+            (name ?? call ?? "").ReplaceLineEndings(" "),
             job.Group ?? "",
             new Cell(
                 JobCommand.StateName(job.State)
@@ -246,7 +253,7 @@ internal sealed class JobsCommand
                     ),
                 JobCommand.Color(job.State)
             ),
-            $"{job.Attempt} of {job.AttemptLimit}",
+            HangfireJobs.AttemptOfLimit(job),
             Durations.Approximate(DateTimeOffset.UtcNow - job.CreatedAt) + " ago",
             (job.State == JobState.Leased ? DateTimeOffset.UtcNow : job.FinishedAt) - job.StartedAt is { } duration
             && job is { State: JobState.Leased or JobState.Succeeded } or { Reason: "attempts" or "nacked" }
@@ -254,4 +261,5 @@ internal sealed class JobsCommand
                 : "",
             ErrorHeadline.Of(job.Error ?? "")
         );
+    }
 }

@@ -95,7 +95,8 @@ internal static class SchedulesCommand
                 schedule.Paused ? "paused"
                 : schedule.LastError is { } error ? $"{error.Code} at {Utc(error.At)}"
                 : "";
-            table.Add(schedule.Name, When(schedule), schedule.Queue, Local(next), Utc(next), remark);
+            (string local, string utc) = IsManual(schedule) ? ("", "") : (Local(next), Utc(next));
+            table.Add(schedule.Name, When(schedule), schedule.Queue, local, utc, remark);
         }
 
         table.Write("No schedules yet. Create one with 'raftqueue schedules set'.");
@@ -115,16 +116,20 @@ internal static class SchedulesCommand
             Console.Out.WriteLine($"last job: {schedule.LastJob}");
         if (schedule.LastError is { } error)
             Console.Out.WriteLine($"rejected: {Times(error.At)}, {error.Code}: {error.Detail}");
-        foreach (DateTimeOffset next in schedule.NextRuns)
+        foreach (DateTimeOffset next in IsManual(schedule) ? [] : schedule.NextRuns)
             Console.Out.WriteLine($"next:     {Times(next)}");
     }
 
+    /// <summary>The Hangfire package stores <c>Cron.Never()</c> as the longest interval.</summary>
+    private static bool IsManual(ScheduleInfo schedule) =>
+        schedule.Every == TimeSpan.FromDays(36_500) && schedule.Name.StartsWith("hangfire:", StringComparison.Ordinal);
+
     private static string When(ScheduleInfo schedule) =>
-        schedule.Every is { } every
-            ? $"every {Durations.Text(every)}"
-            : schedule.Cron
-                + (schedule.TimeZone is null or "UTC" ? "" : $" {schedule.TimeZone}")
-                + (schedule.DayMatch == DayMatch.Both ? " (both day fields)" : "");
+        IsManual(schedule) ? "only when triggered"
+        : schedule.Every is { } every ? $"every {Durations.Text(every)}"
+        : schedule.Cron
+            + (schedule.TimeZone is null or "UTC" ? "" : $" {schedule.TimeZone}")
+            + (schedule.DayMatch == DayMatch.Both ? " (both day fields)" : "");
 
     private static string Times(DateTimeOffset time) => $"{Local(time)} ({Utc(time)})";
 

@@ -107,6 +107,9 @@ internal sealed class HealthReports(NodeShared node)
         bool hasLasted = problem is NodeProblem.DiskStalled or NodeProblem.ApplyStalled || nowMs - sinceMs >= LogAfterMs;
         if (!hasLasted || problem == logged || problem == NodeProblem.Stopping)
             return;
+        // Without peers, these only mean that the node is still writing its vote or replaying its log.
+        if (node.Options.IsOnlyCopy && problem is NodeProblem.NoLeader or NodeProblem.Behind)
+            return;
         _unready[id] = (sinceMs, problem);
         node.Log.Warning($"{NameOf(id)} is not ready: {problem.Describe()}");
     }

@@ -13,6 +13,18 @@ public sealed class ReadyTests
     private static readonly string Big = $"\"{new string('x', 60_000)}\"";
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void OnlyANodeThatCanHavePeersWarnsAboutASlowElection(bool isOnlyCopy)
+    {
+        using var cluster = new SimulatedCluster(1, 1, 308, options => options with { IsOnlyCopy = isOnlyCopy });
+        cluster.StartAll();
+        cluster.Nodes[0].DelaySyncs(() => 2_500);
+        cluster.RunUntil(() => cluster.Nodes[0].Node!.IsReady, "the node is ready", 60_000);
+        Assert.Equal(!isOnlyCopy, cluster.History.Contains("knows no leader", StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData(5)] // Catches up through the log.
     [InlineData(300)] // Catches up through a peer's checkpoint.
     [Trait("Category", "Long")]

@@ -101,6 +101,9 @@ public sealed record RaftQueueClientOptions
     /// </summary>
     internal TimeSpan MaxBatchWait { get; set; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>Awaited before each request, whose timeouts start afterwards. Its exception fails the request.</summary>
+    internal Func<Task>? BeforeRequest { get; set; }
+
     /// <summary>The size above which jobs are split over several requests. It must be below the nodes' limit.</summary>
     internal int MaxBatchBytes { get; set; } = 7 << 20;
 

@@ -1,6 +1,4 @@
 using System.Net;
-using System.Security.Cryptography;
-using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -13,10 +11,7 @@ using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Embedded;
 
-/// <summary>
-/// A single-node cluster on a random loopback port. It requires a generated token, because any local process could otherwise
-/// enqueue jobs.
-/// </summary>
+/// <summary>A single-node cluster that serves the HTTP API on a <see cref="NodeEndpoint"/>.</summary>
 internal sealed class EmbeddedNode : IDisposable
 {
     public const int MaxBodyBytes = 3 << 20;
@@ -31,7 +26,7 @@ internal sealed class EmbeddedNode : IDisposable
     private readonly KestrelServer _kestrel;
     private readonly Lazy<Task> _stopped;
 
-    private EmbeddedNode(string directory, RaftQueueNodeOptions settings, ILoggerFactory loggers)
+    private EmbeddedNode(string directory, NodeEndpoint endpoint, RaftQueueNodeOptions settings, ILoggerFactory loggers)
     {
         var options = new ServerOptions
         {
@@ -41,7 +36,7 @@ internal sealed class EmbeddedNode : IDisposable
             Http = HttpAddress.TryParse(Loopback)!,
             Peer = "embedded:0",
             Members = [new MemberSetting(1, "embedded:0", Loopback)],
-            AdminToken = new AdminToken(Token),
+            AdminToken = new AdminToken(endpoint.Token),
             IsEmbedded = true,
             MemoryBudgetMiB = settings.MemoryBudgetMiB,
             MaxStateMiB = settings.MaxStateMiB,
@@ -60,7 +55,8 @@ internal sealed class EmbeddedNode : IDisposable
         var (kestrel, sockets) = (new KestrelServerOptions(), new SocketTransportOptions());
         WebHosting.Configure(kestrel, options, connections);
         WebHosting.Configure(sockets);
-        kestrel.Listen(IPAddress.Loopback, port: 0);
+        sockets.CreateBoundListenSocket = _ => endpoint.Socket;
+        kestrel.Listen(IPAddress.Loopback, endpoint.Address.Port);
         _kestrel = new KestrelServer(
             Options.Create(kestrel),
             new SocketTransportFactory(Options.Create(sockets), loggers),
@@ -69,10 +65,6 @@ internal sealed class EmbeddedNode : IDisposable
         _stopped = new(StopWithinTimeoutAsync);
         StarvationGuard.AddNode();
     }
-
-    public string Token { get; } = RandomNumberGenerator.GetHexString(64);
-
-    public Uri Address => new(_kestrel.Features.Get<IServerAddressesFeature>()!.Addresses.Single());
 
     public Node Node { get; }
 
@@ -83,6 +75,7 @@ internal sealed class EmbeddedNode : IDisposable
     /// <exception cref="NodeStartException">The directory cannot be used.</exception>
     public static EmbeddedNode Start(
         string directory,
+        NodeEndpoint endpoint,
         RaftQueueNodeOptions settings,
         ILoggerFactory loggers,
         CancellationToken cancellationToken
@@ -90,7 +83,7 @@ internal sealed class EmbeddedNode : IDisposable
     {
         // The node's threads must not inherit the caller's logging scope or trace.
         using AsyncFlowControl flow = ExecutionContext.SuppressFlow();
-        var node = new EmbeddedNode(directory, settings, loggers);
+        var node = new EmbeddedNode(directory, endpoint, settings, loggers);
         try
         {
             Task.Run(() => node.ListenAsync(cancellationToken), cancellationToken).GetAwaiter().GetResult();

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftQueue.Client;
+using RaftQueue.Extensions.Hosting;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Storage;
@@ -10,11 +11,11 @@ using RaftQueue.Storage;
 namespace RaftQueue.Embedded;
 
 /// <summary>
-/// Ties the node to the application. The node starts when the client's settings are first read, which the host does before it
-/// starts any service. That can be earlier, because Hangfire applications add their recurring jobs before they run the host.
+/// Ties the node to the application. The node starts before the other hosted services, or with the client's first request,
+/// because Hangfire applications add their recurring jobs before they run the host. Resolving services never starts it.
 /// </summary>
 internal sealed partial class NodeLifetime(
-    string directory,
+    NodeDirectory directory,
     RaftQueueNodeOptions options,
     ILoggerFactory loggers,
     IHostApplicationLifetime application
@@ -24,28 +25,29 @@ internal sealed partial class NodeLifetime(
     private static readonly TimeSpan DirectoryCheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly ILogger _logger = loggers.CreateLogger("RaftQueue.Node");
-    private readonly Lock _starting = new();
+    private readonly Lock _gate = new();
+
+    // The source is not disposed, because a stop can still be in progress when the host is disposed.
+    private readonly CancellationTokenSource _stop = new();
+    private NodeEndpoint? _endpoint;
+    private bool _usesCluster;
+    private Task? _started;
     private volatile EmbeddedNode? _node;
 
-    private bool HasData => File.Exists(Path.Combine(directory, "identity"));
-
-    /// <summary>Points the client at the node, unless the settings are meant for a cluster. Blocks until it is ready.</summary>
+    /// <summary>
+    /// Points the client at the node, unless the settings are meant for a cluster. The host validates them, and so calls this
+    /// method, before it starts any service.
+    /// </summary>
     public void Connect(RaftQueueClientOptions settings)
     {
-        if (settings is { Servers.Count: 0, Token: null, Errors.Count: 0 })
-        {
-            lock (_starting)
-                _node ??= Start();
-            (settings.Servers, settings.Token) = ([_node.Address], _node.Token);
-            settings.MaxBatchBytes = EmbeddedNode.MaxBodyBytes / 8 * 7;
-        }
-        else if (settings.Servers.Count > 0 && HasData)
-        {
-            throw new InvalidOperationException(
-                $"The connection '{options.ConnectionName}' names a cluster, so the jobs in '{directory}' would never run. "
-                    + "Move them with 'raftqueue backup --from' and 'raftqueue restore', and then rename or delete the directory."
-            );
-        }
+        _usesCluster = settings.Servers.Count > 0;
+        if (settings is not { Servers.Count: 0, Token: null, Errors.Count: 0 })
+            return;
+        lock (_gate)
+            _endpoint ??= new NodeEndpoint();
+        (settings.Servers, settings.Token) = ([_endpoint.Address], _endpoint.Token);
+        settings.MaxBatchBytes = EmbeddedNode.MaxBodyBytes / 8 * 7;
+        settings.BeforeRequest = StartOnceAsync;
     }
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
@@ -57,13 +59,24 @@ internal sealed partial class NodeLifetime(
                     $"The node is not ready: {problem}."
                 ),
                 var node when node.Status().IsDiskFull => HealthCheckResult.Degraded(
-                    $"The disk of '{directory}' is full, so new jobs are rejected."
+                    $"The disk of '{directory.FullPath}' is full, so new jobs are rejected."
                 ),
                 _ => HealthCheckResult.Healthy(),
             }
         );
 
-    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task StartingAsync(CancellationToken cancellationToken)
+    {
+        if (_usesCluster && directory.HasData)
+        {
+            throw new InvalidOperationException(
+                $"The connection '{options.ConnectionName}' names a cluster, so the jobs in '{directory.FullPath}' would never "
+                    + "run. Move them with 'raftqueue backup --from' and 'raftqueue restore', and then rename the directory."
+            );
+        }
+
+        return _endpoint is null || DesignTime.IsActive ? Task.CompletedTask : StartOnceAsync().WaitAsync(cancellationToken);
+    }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -73,21 +86,59 @@ internal sealed partial class NodeLifetime(
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StoppedAsync(CancellationToken cancellationToken) => _node?.StopAsync() ?? Task.CompletedTask;
+    public async Task StoppedAsync(CancellationToken cancellationToken)
+    {
+        // This ends a start in progress and prevents a later one. A failed start was reported to its caller.
+        await _stop.CancelAsync().ConfigureAwait(false);
+        await StartOnceAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_node is { } node)
+            await node.StopAsync().ConfigureAwait(false);
+        _endpoint?.Dispose();
+        directory.Release();
+    }
 
-    public void Dispose() => _node?.Dispose();
+    public void Dispose() => StoppedAsync(CancellationToken.None).GetAwaiter().GetResult();
 
-    private EmbeddedNode Start()
+    private Task StartOnceAsync()
+    {
+        lock (_gate)
+            return _started ??= Task.Factory.StartNew(Start, _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    }
+
+    private void Start()
+    {
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, application.ApplicationStopping);
+        directory.Claim();
+        try
+        {
+            if (directory is { IsDeployed: true, HasData: false })
+                LogCreating(_logger, directory.FullPath);
+            _node = Open(stopping.Token);
+        }
+        catch
+        {
+            directory.Release();
+            throw;
+        }
+
+        if (DesignTime.IsActive)
+        {
+            AppDomain.CurrentDomain.ProcessExit += (_, _) => Dispose();
+            return;
+        }
+
+        LogStarted(_logger, directory.FullPath);
+        _ = WatchAsync(_node);
+    }
+
+    private EmbeddedNode Open(CancellationToken cancellationToken)
     {
         long startedAt = Stopwatch.GetTimestamp();
         for (bool isFirst = true; ; isFirst = false)
         {
             try
             {
-                var node = EmbeddedNode.Start(directory, options, loggers, application.ApplicationStopping);
-                LogStarted(_logger, directory);
-                _ = WatchAsync(node);
-                return node;
+                return EmbeddedNode.Start(directory.FullPath, _endpoint!, options, loggers, cancellationToken);
             }
             catch (NodeStartException failure)
             {
@@ -102,9 +153,9 @@ internal sealed partial class NodeLifetime(
             }
 
             if (isFirst)
-                LogWaiting(_logger, directory, options.LockTimeout);
-            application.ApplicationStopping.WaitHandle.WaitOne(LockRetryInterval);
-            application.ApplicationStopping.ThrowIfCancellationRequested();
+                LogWaiting(_logger, directory.FullPath, options.LockTimeout);
+            cancellationToken.WaitHandle.WaitOne(LockRetryInterval);
+            cancellationToken.ThrowIfCancellationRequested();
         }
     }
 
@@ -123,14 +174,14 @@ internal sealed partial class NodeLifetime(
     private async Task WatchAsync(EmbeddedNode node)
     {
         // A deployment can delete the directory, and writes to its open files would still succeed.
-        while (!node.Ended.IsCompleted && HasData)
+        while (!node.Ended.IsCompleted && directory.HasData)
             await Task.WhenAny(node.Ended, Task.Delay(DirectoryCheckInterval)).ConfigureAwait(false);
         Exception? failure = node.Ended.IsCompleted
             ? await node.Ended.ConfigureAwait(false)
             : new DirectoryNotFoundException("The data directory was deleted or moved.");
         if (failure is null)
             return;
-        LogFailed(_logger, failure, directory);
+        LogFailed(_logger, failure, directory.FullPath);
         Environment.ExitCode = 1;
         Task stopped = node.StopAsync(); // No job may be confirmed while the application shuts down.
         application.StopApplication();
@@ -139,6 +190,13 @@ internal sealed partial class NodeLifetime(
 
     [LoggerMessage(LogLevel.Information, "Jobs are stored in {Directory}, without replication. Keep it across deployments.")]
     private static partial void LogStarted(ILogger logger, string directory);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "Creating an empty store in {Directory}. If this is not the first deployment, the earlier jobs are missing: check the "
+            + "volume, RaftQueue:Node:DataDirectory and the connection string."
+    )]
+    private static partial void LogCreating(ILogger logger, string directory);
 
     [LoggerMessage(LogLevel.Warning, "Another instance is using {Directory}. Waiting up to {Timeout} for it to stop.")]
     private static partial void LogWaiting(ILogger logger, string directory, TimeSpan timeout);

@@ -1,8 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using RaftQueue.Client;
 using RaftQueue.Embedded;
-using RaftQueue.Extensions.Hosting;
-using RaftQueue.Server.Hosting;
 
 namespace Microsoft.Extensions.Hosting;
 
@@ -15,13 +13,14 @@ public static class RaftQueueNodeExtensions
     /// cluster and no node runs.
     /// </summary>
     /// <remarks>
-    /// The node starts with the host, or earlier if the client is resolved, and stops after all other hosted services. The start
-    /// throws an <see cref="InvalidOperationException"/> if the directory is in use, corrupt or without space, or if a cluster is
-    /// configured while the directory still has data. If the disk fails later, the application stops with the exit code 1.
+    /// The node starts with the host or the client's first request, and stops after all other hosted services. It throws an
+    /// <see cref="InvalidOperationException"/> if the directory is in use, corrupt, without space, or relative outside the
+    /// Development environment, or if a cluster is configured while the directory still has data. If the disk fails later, the
+    /// application stops with the exit code 1.
     /// </remarks>
     /// <param name="builder">The application's builder.</param>
-    /// <param name="directory">The data directory, which is created if needed. It is relative to the content root.</param>
-    /// <param name="configure">Changes the node's options.</param>
+    /// <param name="directory">The data directory, unless <c>RaftQueue:Node:DataDirectory</c> is configured.</param>
+    /// <param name="configure">Overrides the options of the configuration section <c>RaftQueue:Node</c>.</param>
     /// <param name="configureClient">Changes the client's settings, both for the node and for a cluster.</param>
     /// <exception cref="InvalidOperationException">A client is already registered.</exception>
     public static IHostApplicationBuilder AddRaftQueueNode(
@@ -32,33 +31,7 @@ public static class RaftQueueNodeExtensions
     )
     {
         ArgumentNullException.ThrowIfNull(builder);
-        ArgumentException.ThrowIfNullOrWhiteSpace(directory);
-        var options = new RaftQueueNodeOptions();
-        configure?.Invoke(options);
-        ArgumentOutOfRangeException.ThrowIfLessThan(options.MemoryBudgetMiB, MemoryBudget.MinMiB);
-        if (options.MaxStateMiB is { } maxStateMiB)
-        {
-            ArgumentOutOfRangeException.ThrowIfLessThan(maxStateMiB, StateLimit.MinMiB);
-            ArgumentOutOfRangeException.ThrowIfGreaterThan(maxStateMiB, StateLimit.MaxMiB);
-        }
-
-        ArgumentOutOfRangeException.ThrowIfLessThan(options.LockTimeout, TimeSpan.Zero);
-        string path = Path.GetFullPath(directory, builder.Environment.ContentRootPath);
-
-        IServiceCollection services = builder.AddRaftQueueClient(options.ConnectionName, configureClient).Services;
-        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<NodeLifetime>(provider, path, options));
-        // Services stop in reverse order, and any of them may use the client until it has stopped.
-        services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(provider => provider.GetRequiredService<NodeLifetime>()));
-        services.AddHealthChecks().AddCheck<NodeLifetime>("raftqueue_node");
-        services
-            .AddOptions<RaftQueueClientOptions>()
-            .PostConfigure<IServiceProvider>(
-                (settings, provider) =>
-                {
-                    if (!ClientRegistry.IsReplaced(provider))
-                        provider.GetRequiredService<NodeLifetime>().Connect(settings);
-                }
-            );
+        builder.Services.AddRaftQueueNode(directory, configure, configureClient);
         return builder;
     }
 }

@@ -1,8 +1,18 @@
 namespace RaftQueue.Embedded;
 
 /// <summary>The options of a node that runs inside the application.</summary>
+/// <remarks>
+/// They are first read from the configuration section <c>RaftQueue:Node</c>. If an option is unknown or invalid, the host fails
+/// to start with an <see cref="Microsoft.Extensions.Options.OptionsValidationException"/>.
+/// </remarks>
 public sealed class RaftQueueNodeOptions
 {
+    /// <summary>
+    /// The directory of the jobs, which is created if needed. The default is the argument of <c>AddRaftQueueNode</c>. It must be
+    /// absolute, except in the Development environment, where it can be relative to the content root.
+    /// </summary>
+    public string DataDirectory { get; set; } = "";
+
     /// <summary>The connection string that replaces the node with a cluster. The default is <c>raftqueue</c>.</summary>
     public string ConnectionName { get; set; } = "raftqueue";
 

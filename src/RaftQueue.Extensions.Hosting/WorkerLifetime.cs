@@ -31,7 +31,7 @@ internal sealed class WorkerLifetime(IHostApplicationLifetime application) : IDi
             logger.LogWarning("Job {Queue}/{JobId} is abandoned, because its handler outlasted the shutdown", job.Queue, job.Id);
     }
 
-    /// <summary>Arranges for the workers to run. If the application fails to start, they never do.</summary>
+    /// <summary>Arranges for the workers to run. They never do at design time, or if the application fails to start.</summary>
     /// <param name="run">Receives a token that ends the leasing, and one that cancels the jobs after the grace period.</param>
     public void RunWhenStarted(TimeSpan gracePeriod, Func<CancellationToken, CancellationToken, Task> run) =>
         application.ApplicationStarted.Register(() =>
@@ -54,7 +54,7 @@ internal sealed class WorkerLifetime(IHostApplicationLifetime application) : IDi
                 Timeout.Infinite,
                 executeOnlyOnce: true
             );
-            if (!_stop.IsCancellationRequested)
+            if (!_stop.IsCancellationRequested && !DesignTime.IsActive)
                 _workers = Task.Run(() => run(_stop.Token, _abort.Token), CancellationToken.None);
         });
 

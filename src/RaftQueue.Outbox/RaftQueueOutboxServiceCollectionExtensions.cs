@@ -89,7 +89,7 @@ public static class RaftQueueOutboxServiceCollectionExtensions
         services.TryAddSingleton<RelayedDatabases>();
         return services.AddSingleton<IHostedService>(provider =>
         {
-            if (key.OptionsIn(provider) is not { DisableRelay: false, Schema: var schema })
+            if (key.OptionsIn(provider) is not { DisableRelay: false, Schema: var schema } || DesignTime.IsActive)
                 return new DisabledRelay();
             ILogger logger = provider.GetRequiredService<ILoggerFactory>().CreateLogger("RaftQueue.Outbox");
             DbDataSource source = provider.GetRequiredKeyedService<OutboxHealthCheck>(key).Database;

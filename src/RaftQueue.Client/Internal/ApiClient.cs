@@ -74,7 +74,18 @@ internal sealed partial class ApiClient : IDisposable
 
     /// <summary>Sends the request, retrying until it succeeds. After that, it cannot be sent again.</summary>
     /// <exception cref="RaftQueueException">The server rejected the request, or the retry period elapsed.</exception>
-    public async Task<ApiResponse> SendAsync(ApiRequest request, CancellationToken cancellationToken)
+    public Task<ApiResponse> SendAsync(ApiRequest request, CancellationToken cancellationToken) =>
+        _options.BeforeRequest?.Invoke() is { IsCompletedSuccessfully: false } pending
+            ? SendAfterAsync(pending, request, cancellationToken)
+            : SendWithRetriesAsync(request, cancellationToken);
+
+    private async Task<ApiResponse> SendAfterAsync(Task pending, ApiRequest request, CancellationToken cancellationToken)
+    {
+        await pending.WaitAsync(cancellationToken).ConfigureAwait(false);
+        return await SendWithRetriesAsync(request, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<ApiResponse> SendWithRetriesAsync(ApiRequest request, CancellationToken cancellationToken)
     {
         TimeSpan retryFor = request.IsWorkerRequest ? _options.MaxWorkerRetryDuration : _options.MaxRetryDuration;
         long waitEndsAt = Environment.TickCount64 + (long)request.Wait.TotalMilliseconds;

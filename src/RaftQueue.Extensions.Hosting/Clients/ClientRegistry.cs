@@ -46,6 +46,18 @@ internal static class ClientRegistry
 
     private static RaftQueueClient Create(IServiceProvider services, RaftQueueClientOptions options)
     {
+        // A build server has no connection string, which only matters if the application's own code sends a request.
+        if (DesignTime.IsActive && options.Servers is [])
+        {
+            const string message = "The application sent a request during OpenAPI generation, but RaftQueue has no Servers.";
+            options = new RaftQueueClientOptions
+            {
+                Servers = [new Uri("http://raftqueue.invalid")],
+                JsonSerializerOptions = options.JsonSerializerOptions,
+                BeforeRequest = () => Task.FromException(new InvalidOperationException(message)),
+            };
+        }
+
         ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("RaftQueue");
         var recent = new RecentMessages();
         return new RaftQueueClient(

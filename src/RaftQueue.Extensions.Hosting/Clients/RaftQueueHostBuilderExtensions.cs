@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Options;
@@ -49,23 +50,36 @@ public static class RaftQueueHostBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
-        IServiceCollection services = builder.Services;
+        AddClient(builder.Services, _ => builder.Configuration, _ => name, clientName, configure);
+        return builder;
+    }
+
+    internal static void AddClient(
+        IServiceCollection services,
+        Func<IServiceProvider, IConfiguration> configuration,
+        Func<IServiceProvider, string> connectionName,
+        string? clientName,
+        Action<RaftQueueClientOptions>? configure
+    )
+    {
         string optionsName = clientName ?? Options.Options.DefaultName;
         ClientRegistry.Add(services, clientName, Settings);
 
         // The settings are read when the host starts, so that they include sources that are added after this call.
         services
             .AddOptions<RaftQueueClientOptions>(optionsName)
-            .Configure(settings =>
-            {
-                SettingsReader.Read(builder.Configuration, name, settings);
-                configure?.Invoke(settings);
-            })
+            .Configure<IServiceProvider>(
+                (settings, provider) =>
+                {
+                    SettingsReader.Read(configuration(provider), connectionName(provider), settings);
+                    configure?.Invoke(settings);
+                }
+            )
             .ValidateOnStart();
         services.AddSingleton<IValidateOptions<RaftQueueClientOptions>>(provider => new SettingsValidator(
             optionsName,
-            name,
-            connects: !ClientRegistry.IsReplaced(provider)
+            connectionName(provider),
+            connects: !ClientRegistry.IsReplaced(provider) && !DesignTime.IsActive
         ));
 
         services.AddHealthChecks();
@@ -97,7 +111,6 @@ public static class RaftQueueHostBuilderExtensions
                     metrics.AddMeter(Telemetry.Name);
             }
         );
-        return builder;
 
         RaftQueueClientOptions Settings(IServiceProvider provider) =>
             provider.GetRequiredService<IOptionsMonitor<RaftQueueClientOptions>>().Get(optionsName);

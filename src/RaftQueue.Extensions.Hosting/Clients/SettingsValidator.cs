@@ -6,7 +6,7 @@ namespace RaftQueue.Extensions.Hosting;
 /// <summary>Validates the final settings of one client.</summary>
 /// <param name="optionsName">The name of the options to validate.</param>
 /// <param name="connectionName">The name of the client's connection string.</param>
-/// <param name="connects">False if a test queue replaces the client, which then needs no servers or certificates.</param>
+/// <param name="connects">False with a test queue or at design time, when the client needs no servers or certificates.</param>
 internal sealed class SettingsValidator(string optionsName, string connectionName, bool connects)
     : IValidateOptions<RaftQueueClientOptions>
 {

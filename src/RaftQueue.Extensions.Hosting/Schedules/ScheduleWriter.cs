@@ -27,7 +27,7 @@ internal sealed class ScheduleWriter(
         {
             // A test queue stores its schedules itself, when its client is first resolved.
             RaftQueueClient client = ClientRegistry.Resolve(services, schedule.ClientName);
-            if (!ClientRegistry.IsReplaced(services))
+            if (!ClientRegistry.IsReplaced(services) && !DesignTime.IsActive)
                 _pending.Add((schedule, client, schedule.Create(client)));
         }
 

@@ -2,17 +2,26 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using RaftQueue.Embedded;
 
 namespace RaftQueue.Client.Tests;
 
 public sealed class EmbeddedNodeTests : IDisposable
 {
+    private const string DirectoryKey = "RaftQueue:Node:DataDirectory";
+
     private readonly Scratch _scratch = new();
+    private readonly LogLines _log = new();
 
     private string Data => _scratch.Path("jobs");
 
-    public void Dispose() => _scratch.Dispose();
+    public void Dispose()
+    {
+        _log.Dispose();
+        _scratch.Dispose();
+    }
 
     [Fact]
     public async Task AJobThatIsEnqueuedBeforeTheStartSurvivesARestart()
@@ -36,8 +45,81 @@ public sealed class EmbeddedNodeTests : IDisposable
     {
         using IHost first = Build();
         await first.StartAsync();
-        await AssertRejectedAsync(Build(), "Only one instance");
+        // Under another name, the directory appears to be locked by another process.
+        string link = Directory.CreateSymbolicLink(_scratch.Path("link"), Data).FullName;
+        await AssertRejectedAsync(Build(builder => builder.Configuration[DirectoryKey] = link), "Only one instance");
         await ClientOf(first).EnqueueAsync("mail", "Ada");
+    }
+
+    [Fact]
+    public async Task ASecondHostInTheProcessFailsWithoutWaiting()
+    {
+        using IHost first = Build();
+        await first.StartAsync();
+        for (int i = 0; i < 2; i++)
+            await AssertRejectedAsync(Build(), "AddTestQueue");
+        Assert.DoesNotContain(_log.Lines, line => line.Text.Contains("Waiting", StringComparison.Ordinal));
+        await first.StopAsync();
+        using IHost next = Build();
+        await next.StartAsync();
+    }
+
+    [Theory]
+    [InlineData("Development")]
+    [InlineData("Production")]
+    public void ResolvingServicesOpensNoDirectory(string environment)
+    {
+        using (IHost host = Build(builder => builder.Environment.EnvironmentName = environment))
+        {
+            ClientOf(host);
+            host.Services.GetRequiredService<HealthCheckService>();
+            host.Services.GetServices<IHostedService>();
+        }
+
+        Assert.False(Directory.Exists(Data));
+    }
+
+    [Theory]
+    [InlineData("Staging")]
+    [InlineData("Production")]
+    public async Task ARelativeDirectoryIsRejectedOutsideDevelopment(string environment)
+    {
+        using IHost host = Build(builder => builder.Environment.EnvironmentName = environment);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => ClientOf(host).EnqueueAsync("mail", "Ada"));
+        await AssertRejectedAsync(host, DirectoryKey);
+        Assert.False(Directory.Exists(Data));
+    }
+
+    [Fact]
+    public async Task ProductionUsesTheConfiguredDirectoryAndWarnsOnlyWhenItCreatesTheStore()
+    {
+        for (int i = 0; i < 2; i++)
+        {
+            using IHost host = Build(builder =>
+            {
+                builder.Environment.EnvironmentName = Environments.Production;
+                builder.Configuration[DirectoryKey] = _scratch.Path("volume");
+            });
+            await host.StartAsync();
+            string warning = $"empty store in {_scratch.Path("volume")}";
+            Assert.Single(_log.From(LogLevel.Warning), line => line.Text.Contains(warning, StringComparison.Ordinal));
+        }
+
+        Assert.False(Directory.Exists(Data));
+    }
+
+    [Theory]
+    [InlineData("DataDirectory", " ")]
+    [InlineData("Directory", "/jobs")]
+    [InlineData("MemoryBudgetMiB", "15")]
+    [InlineData("MaxStateMiB", "61441")]
+    [InlineData("LockTimeout", "30")]
+    public async Task AnInvalidSettingFailsTheStart(string key, string value)
+    {
+        using IHost host = Build(builder => builder.Configuration[$"RaftQueue:Node:{key}"] = value);
+        var error = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync());
+        Assert.Contains(key, error.Message, StringComparison.Ordinal);
+        Assert.False(Directory.Exists(Data));
     }
 
     [Fact]
@@ -112,7 +194,7 @@ public sealed class EmbeddedNodeTests : IDisposable
     public async Task TheStateLimitCanBeSet()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
-        Assert.Throws<ArgumentOutOfRangeException>(() => builder.AddRaftQueueNode(Data, node => node.MaxStateMiB = 15));
+        builder.Configuration["RaftQueue:Node:MaxStateMiB"] = "30";
         builder.AddRaftQueueNode(Data, node => node.MaxStateMiB = 20);
         using IHost host = builder.Build();
         var settings = host.Services.GetRequiredService<IOptions<RaftQueueClientOptions>>().Value;
@@ -120,6 +202,32 @@ public sealed class EmbeddedNodeTests : IDisposable
         http.DefaultRequestHeaders.Authorization = new("Bearer", settings.Token);
         await ClientOf(host).EnqueueAsync("mail", "Ada");
         await http.GetContainingAsync("v1/cluster", $"\"limit\":{20 << 20}");
+    }
+
+    [Fact]
+    public async Task AStartupClassCanAddTheNode()
+    {
+        using IHost host = new HostBuilder().ConfigureServices(services => services.AddRaftQueueNode(Data)).Build();
+        await host.StartAsync();
+        Assert.True(Directory.Exists(Data));
+        await ClientOf(host).EnqueueAsync("mail", "Ada");
+    }
+
+    [Fact]
+    public async Task DisposingAHostEndsItsWaitForTheDirectory()
+    {
+        using IHost first = Build();
+        await first.StartAsync();
+        string link = Directory.CreateSymbolicLink(_scratch.Path("link"), Data).FullName;
+        void Wait(RaftQueueNodeOptions node) => (node.DataDirectory, node.LockTimeout) = (link, TimeSpan.FromMinutes(5));
+        Task enqueue;
+        using (IHost second = Build(builder => builder.Services.Configure<RaftQueueNodeOptions>(Wait)))
+        {
+            enqueue = ClientOf(second).EnqueueAsync("mail", "Ada");
+            await Eventually.TrueAsync(() => _log.Lines.Any(line => line.Text.Contains("Waiting", StringComparison.Ordinal)));
+        }
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => enqueue);
     }
 
     private static RaftQueueClient ClientOf(IHost host) => host.Services.GetRequiredService<RaftQueueClient>();
@@ -137,6 +245,8 @@ public sealed class EmbeddedNodeTests : IDisposable
     private IHost Build(Action<HostApplicationBuilder>? configure = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ContentRootPath = _scratch.Directory });
+        builder.Environment.EnvironmentName = Environments.Development;
+        builder.Logging.AddProvider(_log);
         builder.AddRaftQueueNode("jobs", node => node.LockTimeout = TimeSpan.FromMilliseconds(500));
         configure?.Invoke(builder);
         return builder.Build();

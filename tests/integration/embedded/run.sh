@@ -17,7 +17,7 @@ clean_up() {
 
 pack() {
   local name
-  for name in Client Extensions.Hosting Embedded AspNetCore Hangfire Testing; do
+  for name in Client Extensions.Hosting Embedded AspNetCore Hangfire Outbox Testing; do
     dotnet pack "src/RaftQueue.$name" -c Release -v q -o "$scratch/packages" -p:PackageVersion="$version" \
       -p:RestoreLockedMode=false -p:NuGetLockFilePath=obj/suite.lock.json --artifacts-path "$scratch/artifacts" || return 1
   done
@@ -33,16 +33,20 @@ build() { # build NAME PROGRAM-FILE PACKAGE@VERSION…
 awk '/^```/ { if (inside) exit; inside = ($0 == "```csharp"); next } inside' docs/README.md >"$scratch/Program.cs"
 check "the quick start has at most 15 lines of code" [ "$(grep -c . "$scratch/Program.cs")" -le 15 ]
 pack >"$log" 2>&1 || abort "the packages are built" "$log"
-# The last application also shows that two packages with the server's assemblies can be used together.
+# The Hangfire application also shows that two packages with the server's assemblies can be used together.
 {
   build empty "" && build quick-start "$scratch/Program.cs" RaftQueue.{Embedded,AspNetCore}@"$version" &&
-    build hangfire $here/HangfireProgram.cs RaftQueue.{Embedded,Hangfire,Testing}@"$version" Hangfire.NetCore@1.8.25
+    build hangfire $here/HangfireProgram.cs RaftQueue.{Embedded,Hangfire,Testing}@"$version" Hangfire.NetCore@1.8.25 &&
+    build shop $here/ShopProgram.cs RaftQueue.{Embedded,Hangfire,Outbox}@"$version" Hangfire.NetCore@1.8.25 \
+      Microsoft.{EntityFrameworkCore.{Design,Sqlite},AspNetCore.OpenApi,Extensions.ApiDescription.Server}@10.0.15 &&
+    dotnet tool install dotnet-ef --version 10.0.15 --tool-path "$scratch/tools"
 } >"$log" 2>&1 || abort "the applications build" "$log"
 check "the application gets no exporter" [ -z "$(find "$scratch/quick-start" -name 'OpenTelemetry.Exporter*')" ]
 publish "$scratch/bin"
 mkdir "$scratch/small" && mount -t tmpfs -o size=100m none "$scratch/small" || abort "a small disk is mounted"
 
-for scenario in idle_footprint crashes_overlap_and_move restore deleted_directory full_disk blocked_thread_pool; do
+for scenario in idle_footprint crashes_overlap_and_move restore deleted_directory full_disk blocked_thread_pool \
+  redeployment tools_beside_the_application tools_without_the_application tools_with_a_cluster; do
   check "${scenario//_/ }" python3 -B $here/scenarios.py "$scratch" "$port" "$scenario"
 done
 finish

@@ -17,8 +17,9 @@ from pathlib import Path
 
 scratch, first_port, scenario = Path(sys.argv[1]), int(sys.argv[2]), sys.argv[3]
 home = scratch / ("small" if scenario == "full_disk" else scenario)
+volume = {"RaftQueue__Node__DataDirectory": str(home / "volume")}
 guide = Path("docs/guides/embedded.md").read_text()
-os.environ["PATH"] = f"{scratch}/bin:{os.environ['PATH']}"
+os.environ["PATH"] = f"{scratch}/bin:{scratch}/tools:{os.environ['PATH']}"
 processes, logs, confirmed = [], [], set()
 ports, numbers = itertools.count(first_port + 10), itertools.count()
 
@@ -30,10 +31,10 @@ def until(condition, what):
         time.sleep(0.1)
 
 
-def start(*command, **environment):
+def start(*command, cwd=home, **environment):
     logs.append(scratch / f"{scenario}-{len(logs)}.log")
     with logs[-1].open("w") as log:
-        processes.append(subprocess.Popen(command, cwd=home, stdout=log, stderr=log, env=os.environ | environment))
+        processes.append(subprocess.Popen(command, cwd=cwd, stdout=log, stderr=log, env=os.environ | environment))
     return processes[-1], logs[-1]
 
 
@@ -43,9 +44,9 @@ def run_guide_block(text, replacement=None):
 
 
 class App:
-    def __init__(self, name="quick-start", awaited="Application started", **environment):
+    def __init__(self, name="quick-start", awaited="Application started", stage="Development", **environment):
         self.port = next(ports)
-        options = f"--urls=http://127.0.0.1:{self.port}", "--environment=Development", "--Logging:LogLevel:Microsoft.AspNetCore=3"
+        options = f"--urls=http://127.0.0.1:{self.port}", f"--environment={stage}", "--Logging:LogLevel:Microsoft.AspNetCore=3"
         self.process, self.log = start("dotnet", scratch / name / "App.dll", *options, **environment)
         self.await_log(awaited)
 
@@ -192,6 +193,74 @@ def blocked_thread_pool():
     await_confirmed_jobs()
     app.await_log("Hi everyone")
     until(lambda: app.call("GET", "/min-threads") == minimum, "the pool's minimum is restored")
+
+
+def redeployment():
+    first, second = (shutil.copytree(scratch / "shop", home / release) for release in ("first", "second"))
+    assert App(first, "RaftQueue:Node:DataDirectory", "Production", cwd=first).process.wait(60) != 0
+    assert not list(home.rglob("jobs-data"))
+    app = App(first, stage="Production", cwd=first, Workers="false", **volume)
+    assert "empty store" in app.log.read_text()
+    app.stop_under_load(signal.SIGTERM)
+    shutil.rmtree(first)
+    app = App(second, stage="Production", **volume)
+    await_confirmed_jobs()
+    assert "empty store" not in app.log.read_text()
+
+
+def run_tool(*arguments, **environment):
+    process, log = start("dotnet", *arguments, cwd=scratch / "source/shop", **environment)
+    assert process.wait(300) == 0, log.read_text()
+    assert not re.search("Hi |Relaying|Stored the schedule", log.read_text()), log.read_text()
+    return log.read_text()
+
+
+def generate_openapi(**environment):
+    for name in ("App.json", "App.OpenApiFiles.cache"):
+        (scratch / "source/shop/obj" / name).unlink(missing_ok=True)
+    arguments = "-t:GenerateOpenApiDocuments", "-p:Configuration=Release", "-tl:off", "-nodeReuse:false"
+    assert "Describing" in run_tool("msbuild", *arguments, TMPDIR=str(home), **environment)
+    assert "/greet/{name}" in (scratch / "source/shop/obj/App.json").read_text()
+    assert not list(home.glob("raftqueue-*"))
+
+
+def run_both_tools():
+    assert "CREATE TABLE" in run_tool("ef", "dbcontext", "script", "--no-build", "--configuration", "Release", **volume)
+    generate_openapi(**volume)
+
+
+def tools_beside_the_application():
+    app = App("shop", **volume)
+    run_both_tools()
+    assert app.greet()
+    await_confirmed_jobs()
+    app.await_log("Relaying")
+    app.await_log("Stored the schedule")
+
+
+def tools_without_the_application():
+    def modification_times():
+        return {file: file.stat().st_mtime_ns for file in (home / "volume").rglob("*")}
+
+    App("shop", Workers="false", **volume).stop_under_load(signal.SIGTERM)
+    before = modification_times()
+    run_both_tools()
+    assert before and modification_times() == before
+    App("shop", **volume)
+    await_confirmed_jobs()
+
+
+def tools_with_a_cluster():
+    member = {"Http": f"http://127.0.0.1:{first_port + 1}", "Peer": f"127.0.0.1:{first_port + 2}"}
+    node = {"ClusterId": "shop", "NodeId": 1, "DataDirectory": "node", "Members": [member | {"Id": 1}]} | member
+    (home / "node.json").write_text(json.dumps({"RaftQueue": node}))
+    start("raftqueue", "serve", "--config", "node.json")
+    cluster = {"Cluster": "true", "ConnectionStrings__raftqueue": f"{member['Http']};MaxRetryDuration=00:02:00"}
+    App("shop", Workers="false", **cluster).stop_under_load(signal.SIGTERM)
+    generate_openapi(**cluster)
+    generate_openapi(Cluster="true", Seed="false")  # A build server has no connection string.
+    App("shop", **cluster)
+    await_confirmed_jobs()
 
 
 home.mkdir(exist_ok=True)

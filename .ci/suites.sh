@@ -51,7 +51,7 @@ suite tests       both     run_tests                         always
 suite long-tests  both     "run_tests --filter Category=Long" always
 
 suite dashboard   program  test_dashboard                    $integration/dashboard src/RaftQueue.Server/Dashboard "${http[@]}" \
-                                                             tests/RaftQueue.TestKit*
+                                                             src/RaftQueue.AspNetCore tests/RaftQueue.TestKit*
 suite embedded    program  $integration/embedded/run.sh      "${node[@]}" docs/README.md docs/guides/embedded.md
 suite examples    both     $integration/examples/run.sh      clients "${client[@]}" "${http[@]}" docs/guides docs/reference
 suite frameworks  program  $integration/frameworks/run.sh    src/RaftQueue.{Sqs,Faktory,JobService,Runtime/Leases}

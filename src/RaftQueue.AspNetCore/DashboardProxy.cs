@@ -1,11 +1,12 @@
 using System.Security.Claims;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Hosting;
 
 namespace RaftQueue.AspNetCore;
 
 /// <summary>Checks a request that the application has authorized, and forwards it with the user's permissions.</summary>
-internal sealed class DashboardProxy(Func<ClaimsPrincipal, DashboardAccess> accessOf, NodeForwarder forwarder)
+internal sealed class DashboardProxy(RaftQueueDashboardOptions options, IHostEnvironment environment)
 {
     private const int MaxEscapedNameLength = 400;
 
@@ -18,6 +19,8 @@ internal sealed class DashboardProxy(Func<ClaimsPrincipal, DashboardAccess> acce
         "sub",
     ];
 
+    private readonly NodeForwarder _forwarder = new(options.ClientName);
+
     public Task ServeAsync(HttpContext http, string template)
     {
         HttpRequest request = http.Request;
@@ -28,20 +31,15 @@ internal sealed class DashboardProxy(Func<ClaimsPrincipal, DashboardAccess> acce
             return Task.CompletedTask;
         }
 
-        // A link on another site may open the dashboard, whose first page has no data.
-        if (template.Length > 0 && IsCrossOrigin(request))
-            return RejectAsync(http, StatusCodes.Status403Forbidden, "forbidden", "Cross-origin requests are not allowed.");
-        if (DashboardRoutes.PathOf(template, request.RouteValues[DashboardRoutes.Parameter] as string ?? "") is not { } path)
-            return RejectAsync(
-                http,
-                StatusCodes.Status400BadRequest,
-                "invalid_request",
-                "A name may contain only A-Z, a-z, 0-9 and . _ : -"
-            );
-        DashboardAccess access = accessOf(http.User);
-        return access.Queues.Count == 0
-            ? RejectAsync(http, StatusCodes.Status403Forbidden, "forbidden", "You have access to no queue.")
-            : forwarder.ForwardAsync(http, path, Describe(access, http.User));
+        string value = request.RouteValues[DashboardRoutes.Parameter] as string ?? "";
+        if (DashboardRoutes.PathOf(template, value) is not { } path)
+            return RejectAsync(http, StatusCodes.Status400BadRequest, "invalid_request", $"'{value}' is not a valid name.");
+        // Static files contain no data, and a node serves nothing but public resources to a request that names no user.
+        if (!DashboardRoutes.IsApi(path))
+            return _forwarder.ForwardAsync(http, path, actAs: null);
+        return IsCrossOrigin(request)
+            ? RejectAsync(http, StatusCodes.Status403Forbidden, "forbidden", ExplainCrossOrigin(request))
+            : ServeApiAsync(http, path);
     }
 
     public static Task RejectAsync(HttpContext http, int status, string code, string detail)
@@ -55,6 +53,47 @@ internal sealed class DashboardProxy(Func<ClaimsPrincipal, DashboardAccess> acce
         };
         return http.Response.WriteAsync(problem.ToJsonString(), http.RequestAborted);
     }
+
+    private async Task ServeApiAsync(HttpContext http, string path)
+    {
+        DashboardAccess access = await options.AccessProvider(http).ConfigureAwait(false)
+            ?? throw new InvalidOperationException(
+                "AccessProvider returned null. To deny access, return an empty list of Queues."
+            );
+        Task response =
+            access.Queues.Count == 0
+                ? RejectAsync(http, StatusCodes.Status403Forbidden, "forbidden", "You have access to no queue.")
+            : path == DashboardRoutes.Application ? DescribeApplicationAsync(http)
+            : _forwarder.ForwardAsync(http, path, Describe(access, http.User));
+        await response.ConfigureAwait(false);
+    }
+
+    private Task DescribeApplicationAsync(HttpContext http)
+    {
+        string? url = options.ApplicationUrl;
+        if (url is ['~', '/', .. var rest])
+        {
+            // The link is relative to the dashboard's page, because a reverse proxy may have removed a prefix.
+            int depth = http.Request.Path.Value.AsSpan().Count('/') - $"/{DashboardRoutes.Application}".AsSpan().Count('/');
+            url = string.Concat(Enumerable.Repeat("../", depth)) + rest;
+        }
+
+        (http.Response.ContentType, http.Response.Headers.CacheControl) = ("application/json", "no-store");
+        var application = new JsonObject
+        {
+            ["name"] = environment.ApplicationName,
+            ["environment"] = environment.EnvironmentName,
+            ["url"] = url,
+        };
+        return http.Response.WriteAsync(application.ToJsonString(), http.RequestAborted);
+    }
+
+    private static string ExplainCrossOrigin(HttpRequest request) =>
+        request.Headers.ContainsKey("Sec-Fetch-Site")
+            ? "Cross-origin requests are not allowed."
+            : $"Cross-origin requests are not allowed: the page is from '{request.Headers.Origin}', but the application received "
+                + $"the host '{request.Host}'. If a proxy replaces the Host header, make it preserve the header, "
+                + "or apply X-Forwarded-Host with UseForwardedHeaders.";
 
     /// <summary>
     /// Applies the rule of Go's <c>http.CrossOriginProtection</c>, but also to reads, because the application's CORS policy may
@@ -71,13 +110,16 @@ internal sealed class DashboardProxy(Func<ClaimsPrincipal, DashboardAccess> acce
             );
     }
 
+    private static bool IsQueueName(string text) =>
+        text is not ("" or "." or "..") && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or ':' or '-');
+
     /// <summary>Returns the value of the header <c>RaftQueue-Act-As</c>.</summary>
     private static string Describe(DashboardAccess access, ClaimsPrincipal user)
     {
         // A pattern may come from a claim, and a comma in it would add another pattern.
         foreach (string queue in access.Queues)
         {
-            if (queue != "*" && !DashboardRoutes.IsName(queue.EndsWith('*') ? queue[..^1] : queue))
+            if (queue != "*" && !IsQueueName(queue.EndsWith('*') ? queue[..^1] : queue))
                 throw new InvalidOperationException($"'{queue}' is neither a queue name nor a prefix followed by '*'.");
         }
 

@@ -5,10 +5,14 @@ internal static class DashboardRoutes
 {
     public const string Parameter = "resource";
 
+    /// <summary>The only route that the application serves itself.</summary>
+    public const string Application = "v1/application";
+
     public static (string Template, string[] Methods)[] All { get; } =
     [
         ("", ["GET"]),
         ("assets/{**resource}", ["GET"]),
+        (Application, ["GET"]),
         ("v1/session", ["GET"]),
         ("v1/audit", ["GET"]),
         ("v1/cluster", ["GET"]),
@@ -49,10 +53,14 @@ internal static class DashboardRoutes
         int start = template.IndexOf('{', StringComparison.Ordinal);
         if (start < 0)
             return template;
-        bool isValid = template[start + 1] == '*' ? value.Split('/').All(IsName) : IsName(value);
-        return isValid ? template[..start] + value + template[(template.IndexOf('}', start) + 1)..] : null;
+        string[] segments = template[start + 1] == '*' ? value.Split('/') : [value];
+        // The node validates names. These characters could become separators in a proxy that decodes the path on its way there.
+        if (segments.Any(segment => segment is "" or "." or ".." || segment.AsSpan().ContainsAny('/', '\\', '%')))
+            return null;
+        return template[..start]
+            + string.Join('/', segments.Select(Uri.EscapeDataString))
+            + template[(template.IndexOf('}', start) + 1)..];
     }
 
-    public static bool IsName(string text) =>
-        text is not ("" or "." or "..") && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or ':' or '-');
+    public static bool IsApi(string path) => path.StartsWith("v1/", StringComparison.Ordinal);
 }

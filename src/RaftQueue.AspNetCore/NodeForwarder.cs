@@ -23,7 +23,7 @@ internal sealed partial class NodeForwarder(string? clientName)
 
     private int _current;
 
-    public async Task ForwardAsync(HttpContext http, string path, string actAs)
+    public async Task ForwardAsync(HttpContext http, string path, string? actAs)
     {
         ApiClient api = ClientRegistry.Resolve(http.RequestServices, clientName).Api;
         bool isRead = HttpMethods.IsGet(http.Request.Method);
@@ -33,13 +33,14 @@ internal sealed partial class NodeForwarder(string? clientName)
         for (int node = _current, left = api.Servers.Count - 1; ; left--, node = (node + 1) % api.Servers.Count)
         {
             using HttpRequestMessage request = CreateRequest(http.Request, api.Servers[node], path, body);
-            request.Headers.Add("RaftQueue-Act-As", actAs);
+            if (actAs is not null)
+                request.Headers.Add("RaftQueue-Act-As", actAs);
             try
             {
                 using HttpResponseMessage response = await api.Http.SendAsync(request, timeout.Token).ConfigureAwait(false);
                 if (response.StatusCode == HttpStatusCode.ServiceUnavailable)
                     _current = (node + 1) % api.Servers.Count;
-                await RespondAsync(http, response, isApi: path.StartsWith("v1/", StringComparison.Ordinal)).ConfigureAwait(false);
+                await RespondAsync(http, response, DashboardRoutes.IsApi(path)).ConfigureAwait(false);
                 return;
             }
             catch (Exception failure)

@@ -1,36 +1,49 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Security.Claims;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using RaftQueue.AspNetCore;
 
 namespace Microsoft.AspNetCore.Builder;
 
-/// <summary>Provides the extension method that serves the dashboard from the application.</summary>
+/// <summary>Provides the extension methods that serve the dashboard from the application.</summary>
 public static class RaftQueueDashboardExtensions
 {
     /// <summary>
     /// Serves the dashboard of the node or cluster that the registered client uses:
     /// <c>app.MapRaftQueueDashboard("/jobs").RequireAuthorization("admins")</c>. The application fails to start unless you call
     /// <c>RequireAuthorization</c> or <c>AllowAnonymous</c>. Tokens, backups, leases and cluster changes are never reachable.
+    /// Users can only read unless <see cref="RaftQueueDashboardOptions.AccessProvider"/> grants more.
     /// </summary>
     /// <param name="endpoints">The application, or a route group.</param>
     /// <param name="pattern">The dashboard's path.</param>
-    /// <param name="access">
-    /// Returns a user's permissions, for every request. By default, every authorized user can read and operate all queues.
-    /// </param>
-    /// <param name="clientName">The name of a keyed client, or null for the default client.</param>
+    /// <returns>A builder for conventions that apply to all endpoints of the dashboard.</returns>
+    public static IEndpointConventionBuilder MapRaftQueueDashboard(
+        this IEndpointRouteBuilder endpoints,
+        [StringSyntax("Route")] string pattern
+    ) => endpoints.MapRaftQueueDashboard(pattern, static _ => { });
+
+    /// <inheritdoc cref="MapRaftQueueDashboard(IEndpointRouteBuilder, string)"/>
+    /// <param name="endpoints">The application, or a route group.</param>
+    /// <param name="pattern">The dashboard's path.</param>
+    /// <param name="configure">Changes the options of this dashboard.</param>
     public static IEndpointConventionBuilder MapRaftQueueDashboard(
         this IEndpointRouteBuilder endpoints,
         [StringSyntax("Route")] string pattern,
-        Func<ClaimsPrincipal, DashboardAccess>? access = null,
-        string? clientName = null
+        Action<RaftQueueDashboardOptions> configure
     )
     {
         ArgumentNullException.ThrowIfNull(endpoints);
-        var proxy = new DashboardProxy(access ?? (_ => new DashboardAccess { CanOperate = true }), new NodeForwarder(clientName));
+        ArgumentNullException.ThrowIfNull(pattern);
+        ArgumentNullException.ThrowIfNull(configure);
+        // Each mapping has its own instance, so one dashboard's grants never reach another.
+        var options = endpoints
+            .ServiceProvider.GetRequiredService<IOptionsFactory<RaftQueueDashboardOptions>>()
+            .Create(Options.DefaultName);
+        configure(options);
+        var proxy = new DashboardProxy(options, endpoints.ServiceProvider.GetRequiredService<IHostEnvironment>());
         RouteGroupBuilder group = endpoints.MapGroup(pattern);
         foreach ((string template, string[] methods) in DashboardRoutes.All)
             group.MapMethods(template, methods, http => proxy.ServeAsync(http, template));

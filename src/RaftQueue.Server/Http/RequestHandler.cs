@@ -17,11 +17,6 @@ namespace RaftQueue.Server.Http;
 /// </summary>
 internal static class RequestHandler
 {
-    private static readonly Problem CrossOrigin = new(
-        ProblemCode.Forbidden,
-        "Cross-origin requests are not allowed: the Origin header names a different site."
-    );
-
     private static readonly Problem BodyLimitReached = new(
         ProblemCode.Overloaded,
         "This node has reached its memory limit for request bodies, or this token its share of that memory. Retry later."
@@ -139,8 +134,13 @@ internal static class RequestHandler
             policy = policy with { Check = RevocationCheck.Local };
         if (server.Tokens.Length > 0 && await Authentication.IdentifyAsync(context, protocol, policy) is { } unidentified)
             return unidentified;
-        if (IsCrossOrigin(request))
-            return CrossOrigin;
+        // Browsers also send Origin for the dashboard's scripts, which must load in order to show this error.
+        if (policy.Roles != Roles.None && IsCrossOrigin(request))
+            return new Problem(
+                ProblemCode.Forbidden,
+                $"Cross-origin requests are not allowed: the page is from '{request.Headers.Origin}', but the node received "
+                    + $"the host '{request.Host}'. If a proxy replaces the Host header, make it preserve the header."
+            );
         if (policy.Roles != Roles.None && ActingUser.Apply(context) is { } malformed)
             return malformed;
         if (policy.IsAudited && context.Caller != Caller.Anonymous)

@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -34,8 +35,14 @@ public sealed class DashboardProxyTests : IAsyncLifetime, IDisposable
             )
         );
         _app = builder.Build();
-        _app.MapRaftQueueDashboard("/jobs", _ => _access).AllowAnonymous();
-        _app.MapRaftQueueDashboard("/team", _ => _access, clientName: "team").AllowAnonymous();
+        _app.MapRaftQueueDashboard("/jobs").AllowAnonymous();
+        _app.MapGroup("/tenants/{tenant}")
+            .MapRaftQueueDashboard("/jobs", options =>
+                (options.AccessProvider, options.ApplicationUrl) = (AccessOfTenantAsync, "~/admin")
+            )
+            .AllowAnonymous();
+        _app.MapRaftQueueDashboard("/team", options => (options.ClientName, options.ApplicationUrl) = ("team", null))
+            .AllowAnonymous();
         await _app.StartAsync();
         _http.BaseAddress = new Uri($"{_app.Urls.Single()}/jobs/v1/");
     }
@@ -149,7 +156,7 @@ public sealed class DashboardProxyTests : IAsyncLifetime, IDisposable
         WebApplicationBuilder builder = CreateBuilder();
         builder.Services.AddRaftQueue(node.Http);
         await using WebApplication app = builder.Build();
-        app.MapRaftQueueDashboard("/", _ => _access).AllowAnonymous();
+        app.MapRaftQueueDashboard("/").AllowAnonymous();
         await app.StartAsync();
         foreach (string queue in Enumerable.Range(0, 8).SelectMany(n => new[] { $"mail{n}", $"other{n}" }))
         {
@@ -173,6 +180,41 @@ public sealed class DashboardProxyTests : IAsyncLifetime, IDisposable
         Assert.Equal(200, await StatusAsync("GET queues", header: ("Origin", _app.Urls.Single())));
     }
 
+    [Theory]
+    [InlineData("mail", 200)]
+    [InlineData("billing", 403)]
+    [InlineData("none", 403)]
+    [InlineData("throws", 500)]
+    [InlineData("null", 500)]
+    [InlineData("billing,mail", 500)]
+    public async Task TheCallbackDecidesFromTheRequestExceptForStaticFiles(string tenant, int status)
+    {
+        string id = (await Client.EnqueueAsync("mail", "Ada")).Id;
+        Assert.Equal(status, await StatusAsync($"DELETE /tenants/{tenant}/jobs/v1/jobs/{id}"));
+        Assert.Equal(status == 200 ? JobState.Cancelled : JobState.Ready, (await Client.GetJobAsync(id))!.State);
+        Assert.Equal(200, await StatusAsync($"GET /tenants/{tenant}/jobs/assets/app.js"));
+    }
+
+    [Fact]
+    public async Task TheLinkToTheApplicationIsRelativeToTheDashboard()
+    {
+        foreach ((string path, string? url) in new[] { ("/jobs", "../"), ("/tenants/a/jobs", "../../../admin"), ("/team", null) })
+            Assert.Equal(url, (string?)(await _http.GetReplyAsync($"{path}/v1/application")).Json["url"]);
+    }
+
+    [Fact]
+    public async Task ANameReachesTheNodeAsOneSegment()
+    {
+        await Client.EnqueueAsync("mail", "Ada");
+        Assert.InRange(await StatusAsync("PUT limits/mail:*", """{"concurrency":1}"""), 200, 201);
+        Assert.Equal(204, await StatusAsync("DELETE limits/mail%3A%2A"));
+        foreach (string name in new[] { "mail%3F", "mail%23", "mail%20" })
+            Assert.Equal(404, await StatusAsync($"GET queues/{name}"));
+        foreach (string name in new[] { "..%5Ctokens", "%252E%252E" })
+            Assert.Equal(400, await StatusAsync($"GET queues/{name}"));
+        Assert.Equal(400, await StatusAsync("GET /jobs/assets/..%2F..%2Fv1%2Ftokens"));
+    }
+
     [Fact]
     public async Task TheApplicationDoesNotStartWithoutAChoiceOfAuthorization()
     {
@@ -182,11 +224,24 @@ public sealed class DashboardProxyTests : IAsyncLifetime, IDisposable
         Assert.Contains("Call RequireAuthorization", failure.Message, StringComparison.Ordinal);
     }
 
-    private static WebApplicationBuilder CreateBuilder()
+    private static async ValueTask<DashboardAccess> AccessOfTenantAsync(HttpContext context)
+    {
+        await Task.Yield();
+        return context.Request.RouteValues["tenant"] switch
+        {
+            "throws" => throw new IOException("The database is down."),
+            "null" => null!,
+            "none" => new() { Queues = [] },
+            var tenant => new() { CanOperate = true, Queues = [$"{tenant}*"] },
+        };
+    }
+
+    private WebApplicationBuilder CreateBuilder()
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
+        builder.Services.Configure<RaftQueueDashboardOptions>(options => options.AccessProvider = _ => new(_access));
         return builder;
     }
 

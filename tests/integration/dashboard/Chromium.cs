@@ -22,7 +22,15 @@ public sealed class Chromium : IAsyncLifetime
             new()
             {
                 ExecutablePath = Find(),
-                Args = ["--disable-background-networking", "--disable-quic", "--disable-component-update", "--disable-gpu"],
+                Args =
+                [
+                    "--disable-background-networking",
+                    "--disable-quic",
+                    "--disable-component-update",
+                    "--disable-gpu",
+                    "--no-proxy-server",
+                    $"--host-resolver-rules=MAP {ReverseProxy.HostName} 127.0.0.1",
+                ],
             }
         );
     }
@@ -102,6 +110,18 @@ public sealed class Chromium : IAsyncLifetime
                 "The page is wider than a phone."
             );
         }
+    }
+
+    /// <summary>Saves screenshots at the widths of a laptop and a phone, and checks accessibility.</summary>
+    internal static async Task CheckLayoutAsync(IPage page, string name)
+    {
+        foreach (int width in new[] { 390, 1360 })
+        {
+            await page.SetViewportSizeAsync(width, 800);
+            await SaveScreenshotsAsync(page, $"{name}-{width}");
+        }
+
+        await AssertAccessibleAsync(page);
     }
 
     /// <summary>Saves the page in both color schemes, if RAFTQUEUE_SCREENSHOTS names a directory.</summary>

@@ -32,6 +32,8 @@ build() { # build NAME PROGRAM-FILE PACKAGE@VERSION…
 
 awk '/^```/ { if (inside) exit; inside = ($0 == "```csharp"); next } inside' docs/README.md >"$scratch/Program.cs"
 check "the quick start has at most 15 lines of code" [ "$(grep -c . "$scratch/Program.cs")" -le 15 ]
+# The scenarios pause queues and schedules through the dashboard, which is read-only in the quick start.
+sed -i 's|MapRaftQueueDashboard("/jobs"|&, o => o.AccessProvider = async _ => new() { CanOperate = true }|' "$scratch/Program.cs"
 pack >"$log" 2>&1 || abort "the packages are built" "$log"
 # The Hangfire application also shows that two packages with the server's assemblies can be used together.
 {

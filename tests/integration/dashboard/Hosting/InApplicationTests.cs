@@ -3,6 +3,7 @@ using System.Security.Claims;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.HttpOverrides;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -18,43 +19,62 @@ namespace RaftQueue.Dashboard.Tests;
 /// </summary>
 [Trait("Category", "Long")]
 [Collection(InChromium.Name)]
-public sealed class InApplicationTests(Chromium chromium) : IAsyncLifetime, IDisposable
+public sealed partial class InApplicationTests(Chromium chromium) : IAsyncLifetime, IDisposable
 {
     private const string Fetch = "([method, url]) => fetch(url, { method, credentials: 'include' }).then((r) => r.status)";
 
     private readonly Scratch _scratch = new();
+    private readonly ReverseProxy _proxy = new();
     private WebApplication _app = null!;
+    private string[] _urls = [];
     private string _id = "";
 
     private RaftQueueClient Client => _app.Services.GetRequiredService<RaftQueueClient>();
 
-    private string Dashboard => $"{_app.Urls.First()}/jobs/";
+    private string Dashboard => $"{_urls[0]}/jobs/";
 
     public async Task InitializeAsync()
     {
-        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(
+            new WebApplicationOptions { ApplicationName = "Shop", EnvironmentName = "Staging" }
+        );
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0", "http://127.0.0.1:0");
         builder.AddRaftQueueNode(_scratch.Directory);
         builder.Services.AddCors().AddAuthorization().AddAuthentication().AddCookie();
         _app = builder.Build();
+        _app.UseForwardedHeaders(new() { ForwardedHeaders = ForwardedHeaders.All });
+        _app.UseAuthentication().UseAuthorization();
         _app.UseCors(policy => policy.SetIsOriginAllowed(_ => true).AllowCredentials());
+        _app.MapGet("/", () => "Welcome");
         _app.MapGet("/Account/Login", () => "Please sign in");
         _app.MapGet("/sign-in/{name}", (string name) =>
             Results.SignIn(new(new ClaimsIdentity([new(ClaimTypes.Name, name)], "test")))
         );
-        _app.MapRaftQueueDashboard("/jobs", user => new() { CanOperate = user.Identity!.Name == "olga" }).RequireAuthorization();
+        _app.MapRaftQueueDashboard("/jobs", options =>
+                options.AccessProvider = async context => new() { CanOperate = context.User.Identity!.Name == "olga" }
+            )
+            .RequireAuthorization();
+        _app.MapRaftQueueDashboard("/default").RequireAuthorization();
         await _app.StartAsync();
+        await _proxy.StartAsync(new Uri(_app.Urls.First()));
         _id = (await Client.EnqueueAsync("mail", "Ada")).Id;
         await Client.CancelAsync(_id);
     }
 
-    public async Task DisposeAsync() => await _app.DisposeAsync();
+    public async Task DisposeAsync()
+    {
+        await _proxy.DisposeAsync();
+        await _app.DisposeAsync();
+    }
 
     public void Dispose() => _scratch.Dispose();
 
-    [Fact]
-    public Task AnOperatorRetriesAJobOpensEveryViewAndIsSentToTheSignInLater() => VisitAsync("olga", async page =>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task AnOperatorRetriesAJobOpensEveryViewAndIsSentToTheSignInLater(bool isProxied) =>
+        VisitAsync("olga", isProxied, async page =>
         {
             var failed = new ConcurrentQueue<string>();
             page.Response += (_, response) =>
@@ -67,27 +87,31 @@ public sealed class InApplicationTests(Chromium chromium) : IAsyncLifetime, IDis
             await Expect(Button(page, "Sign out").Or(Button(page, "Edit"))).ToHaveCountAsync(0);
             foreach (string view in "Overview Queues Jobs Schedules Limits Quotas Workers Cluster Audit".Split(' '))
             {
-                await page.Locator("nav[aria-label=Views] ul").GetByText(view).ClickAsync();
-                await Expect(page.Locator("h1")).ToContainTextAsync(view);
+                await OpenAsync(page, view);
                 await Expect(page.Locator("main")).Not.ToContainTextAsync("Loading");
             }
 
             await Expect(page.Locator("tr", new() { HasText = "/retry" })).ToContainTextAsync("olga");
+            await Expect(page.GetByLabel("Account")).Not.ToContainTextAsync("Read-only");
             Assert.Empty(failed);
             await page.Context.ClearCookiesAsync();
             await Expect(page.Locator("body")).ToHaveTextAsync("Please sign in");
         });
 
-    [Fact]
-    public Task AReaderCannotRetry() => VisitAsync("rita", async page =>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task AReaderCannotRetry(bool isProxied) => VisitAsync("rita", isProxied, async page =>
         {
             await Expect(page.Locator("main")).ToContainTextAsync("Ada");
             await Expect(Button(page, "Retry")).ToHaveCountAsync(0);
             Assert.Equal(403, await FetchAsync(page, "POST", "/retry"));
         });
 
-    [Fact]
-    public Task AnAnonymousVisitorGetsOnlyTheSignIn() => VisitAsync(user: null, async page =>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task AnAnonymousVisitorGetsOnlyTheSignIn(bool isProxied) => VisitAsync(user: null, isProxied, async page =>
         {
             await Expect(page.Locator("body")).ToHaveTextAsync("Please sign in");
             await page.GotoAsync($"{Dashboard}v1/jobs/{_id}");
@@ -95,11 +119,13 @@ public sealed class InApplicationTests(Chromium chromium) : IAsyncLifetime, IDis
             await FetchAsync(page, "POST", "/retry");
         });
 
-    [Fact]
-    public Task AForeignOriginCannotUseAnOperatorsCookie() => VisitAsync("olga", async page =>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task AForeignOriginCannotUseAnOperatorsCookie(bool isProxied) => VisitAsync("olga", isProxied, async page =>
         {
             Assert.Equal(200, await FetchAsync(page, "GET", ""));
-            await page.GotoAsync($"{_app.Urls.Last()}/Account/Login");
+            await page.GotoAsync($"{_urls[1]}/Account/Login");
             Assert.Equal((403, 403), (await FetchAsync(page, "GET", ""), await FetchAsync(page, "POST", "/retry")));
         });
 
@@ -113,11 +139,14 @@ public sealed class InApplicationTests(Chromium chromium) : IAsyncLifetime, IDis
         return status;
     }
 
-    private Task VisitAsync(string? user, Func<IPage, Task> visit) =>
-        chromium.VisitAsync(
+    private Task VisitAsync(string? user, bool isProxied, Func<IPage, Task> visit)
+    {
+        _urls = [.. isProxied ? _proxy.Urls : _app.Urls];
+        return chromium.VisitAsync(
             new Uri(Dashboard.TrimEnd('/')),
             $"jobs/{_id}",
             visit,
-            user is null ? null : page => page.APIRequest.GetAsync($"{_app.Urls.First()}/sign-in/{user}")
+            user is null ? null : page => page.GotoAsync($"{_urls[0]}/sign-in/{user}")
         );
+    }
 }

@@ -64,6 +64,7 @@ public sealed class OpenApiTests
         // The dashboard and operators read these diagnostics from the HTTP API.
         "Cluster.capacity",
         "Cluster.diskFull",
+        "Cluster.embeddedDirectory",
         "Cluster.loops",
         "Cluster.peerCertificateExpiresAt",
         "Cluster.shards.idempotencyKeys",

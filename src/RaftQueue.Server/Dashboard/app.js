@@ -2,7 +2,7 @@
 import { html, render, useEffect, useReducer } from './lib/preact.js';
 import { useAddress, to } from './address.js';
 import { connection, useLive, watchConnection } from './api.js';
-import { Account, Connection, SignIn } from './connection.js';
+import { Account, Connection, SignIn, Site } from './connection.js';
 import { Empty, Failure, Heading } from './parts.js';
 import { keepSampling } from './samples.js';
 import { isRestricted, may, readSession, session } from './session.js';
@@ -51,7 +51,9 @@ function App() {
   const [, redraw] = useReducer((n) => n + 1, 0);
   useEffect(() => watchConnection(redraw), []);
   const { error } = useLive('session', 5000, readSession);
-  if (connection.tokenRequired || (session && !may('read'))) return html`<${SignIn} />`;
+  const mustSignIn = connection.tokenRequired || (session && !may('read'));
+  const cluster = useLive(mustSignIn ? null : 'cluster', 5000).data;
+  if (mustSignIn) return html`<${SignIn} />`;
   const open = views.find((one) => one.view === address.view) ?? views[0];
   const allowed = views.filter((one) => one.isAllowed?.() ?? true);
   return html`
@@ -62,6 +64,7 @@ function App() {
     <div class="frame">
       <div class="side"><nav aria-label="Views">
         <a class="brand" href=${to('overview')}><img src="assets/icon.svg" alt="" />RaftQueue</a>
+        <${Site} cluster=${cluster} />
         <ul>${allowed.map(
           (one) => html`
           <li key=${one.view}><a href=${to(one.view)} aria-current=${one === open ? 'page' : null}>${one.title}</a></li>`,
@@ -69,7 +72,7 @@ function App() {
         <${Account} />
       </nav></div>
       <main id="main" tabindex="-1">
-        <${Connection} view=${open.view} />
+        <${Connection} view=${open.view} cluster=${cluster} />
         ${
           session && allowed.includes(open)
             ? html`<${open.Page} address=${address} />`

@@ -28,12 +28,16 @@ export function capacityProblems(cluster) {
     });
 }
 
+/** An embedded node serves only one application, so limits other than storage matter only when they are near. */
+const relevantRows = ({ capacity, embeddedDirectory }) =>
+  capacity.filter((row) => !embeddedDirectory || row.advice || ['state_bytes', 'disk_bytes'].includes(row.bound));
+
 export const Capacity = ({ cluster }) => html`
   <section class="card" aria-labelledby="capacity">
     <h2 id="capacity">Capacity</h2>
-    <p class="quiet">The limits at which node ${cluster.nodeId} rejects work.
+    <p class="quiet">The limits at which ${cluster.embeddedDirectory ? 'the node' : `node ${cluster.nodeId}`} rejects work.
       ${cluster.shards.length > 1 && ' For a limit that applies to each shard, the fullest shard is shown.'}</p>
-    <ul class="capacity">${cluster.capacity.map(
+    <ul class="capacity">${relevantRows(cluster).map(
       (row) => html`
       <li key=${row.bound}>
         <span>${capital(nameOf(row))}</span>

@@ -3,14 +3,13 @@
 import { html, useEffect, useReducer, useState } from './lib/preact.js';
 import { to } from './address.js';
 import { ApiError, connection, describeToken, get, signIn, signOut, useLive } from './api.js';
-import { Action, Dialog, Failure } from './parts.js';
-import { hasRole, isRestricted, session } from './session.js';
+import { Action, Dialog, Failure, breakable, setTabTitle } from './parts.js';
+import { hasRole, isRestricted, may, session } from './session.js';
 import { troubles } from './troubles.js';
 
 const failoverDelayMs = 3000;
 
-export function Connection({ view }) {
-  const cluster = useLive('cluster', 5000).data;
+export function Connection({ view, cluster }) {
   return html`
     ${connection.unreachableSince && html`<${UnreachableBanner} since=${connection.unreachableSince} cluster=${cluster} />`}
     ${
@@ -76,6 +75,31 @@ function UnreachableBanner({ since, cluster }) {
     }</p>`;
 }
 
+/** Names the application and its environment, or the cluster, in the navigation and in the browser tab. */
+export function Site({ cluster }) {
+  const application = useLive(session?.user ? 'application' : null, 30_000).data;
+  const clusterName = cluster?.embeddedDirectory ? null : cluster?.clusterId;
+  const site = application ? `${application.name} (${application.environment})` : clusterName;
+  const isProduction = application?.environment.toLowerCase() === 'production';
+  useEffect(() => setTabTitle({ site }), [site]);
+  return html`
+    <div class="site">
+      ${
+        application &&
+        html`<span><strong>${breakable(application.name)}</strong> <span
+          class="badge ${isProduction ? 'production' : ''}">${application.environment}</span></span>`
+      }
+      ${clusterName && html`<span>Cluster <strong>${clusterName}</strong></span>`}
+      ${application?.url && html`<a href=${application.url}>Back to application</a>`}
+    </div>`;
+}
+
+/** Explains why there are no controls. */
+const ReadOnly = () =>
+  html`<small><span class="badge">Read-only</span> ${
+    session.user ? 'The application has not granted you permission to make changes.' : 'Changes require the operate role.'
+  }</small>`;
+
 /** Shows the signed-in token and its permissions. It is absent on a cluster that requires no token. */
 export const Account = () =>
   (session?.user ?? session?.token) &&
@@ -84,7 +108,8 @@ export const Account = () =>
     <p>Signed in as <strong>${session.user ?? session.token}</strong>
       <small>${session.roles.join(', ')} on ${isRestricted() ? session.queues.join(', ') : 'all queues'}${
         session.payloads ? '' : '; payloads hidden'
-      }</small></p>
+      }</small>
+      ${!may('operate') && !may('complete') && html`<${ReadOnly} />`}</p>
     ${session.signedIn && html`<${Action} press=${signOut}>Sign out<//>`}
   </div>`;
 

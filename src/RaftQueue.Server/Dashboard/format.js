@@ -23,7 +23,7 @@ export const list = (words) => [words.slice(0, -1).join(', '), words.at(-1)].fil
 export const shortId = (id) => `#${id.slice(7, 14)}`;
 
 /** Abbreviates the job ID in the error of a job that ended because of a dependency. */
-export const withShortId = (error) => error.replace(/(?<=^dependency )[0-9a-v]{26}\b/, shortId);
+const withShortId = (error) => error.replace(/(?<=^dependency )[0-9a-v]{26}\b/, shortId);
 
 export const withoutTerminalCodes = (text) => text.replace(/\u001b\[[0-9;?]*[A-Za-z]/g, '');
 
@@ -87,6 +87,12 @@ export function headline(error) {
   const end = lines.findIndex((line) => endOfCauses.test(line));
   const cause = lines.slice(0, end < 0 ? lines.length : end).findLast((line) => line.startsWith(causePrefix));
   return (cause?.slice(causePrefix.length) ?? lines[0]).trim();
+}
+
+/** Returns the headline, preceded by the outer .NET exception if there is one, because that says what the job was doing. */
+export function errorSummary(error) {
+  const [outer, cause] = [error.trim().split('\n', 1)[0].trim(), headline(error)];
+  return outer === cause || outer.startsWith('Traceback') ? [withShortId(cause)] : [outer, `Caused by ${cause}`];
 }
 
 /** Must match DeadReasons.cs. The only group matches a status code, which has a label before it or a reason phrase after it. */

@@ -1,7 +1,7 @@
 // The table that lists jobs.
 import { html, useReducer, useRef, useState } from './lib/preact.js';
 import { to } from './address.js';
-import { attemptOfLimit, duration, headline, withShortId } from './format.js';
+import { attemptOfLimit, duration, errorSummary } from './format.js';
 import { isRejected, retry } from './job-lists.js';
 import { Action, Empty, JobName, State, Time, breakable } from './parts.js';
 import { SelectJob, SelectionBar, useSelection } from './search/selection.js';
@@ -80,7 +80,7 @@ function Row({ job, refresh, selection }) {
         ${may('operate') && html`<${SelectJob} job=${job} selection=${selection} />`}
         <${JobName} job=${job} />
         ${job.source && html`<small>from ${job.source}</small>`}
-        ${job.error && html`<span class="clip error" title=${job.error}>${breakable(withShortId(headline(job.error)))}</span>`}
+        ${job.error && errorSummary(job.error).map((line) => html`<span class="clip error" title=${job.error}>${breakable(line)}</span>`)}
       </td>
       <td data-label="Queue"><a href=${to('queues', job.queue)}>${job.queue}</a></td>
       <td data-label="State"><${State} of=${job.state} /> ${

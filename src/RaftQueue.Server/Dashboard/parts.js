@@ -83,11 +83,17 @@ export const Failure = ({ error, isForm }) =>
   html`<p class="notice bad"
   role="alert">${error.message}${isForm && error.status === 0 && ' Your input has been preserved.'}</p>`;
 
+const tabTitle = { view: null, site: null };
+
+/** Changes the `view` or the `site` in the title of the browser tab. */
+export function setTabTitle(change) {
+  const { view, site } = Object.assign(tabTitle, change);
+  document.title = [view, site, 'RaftQueue'].filter(Boolean).join(' · ');
+}
+
 /** A view's heading and its buttons. Also sets the title of the browser tab. */
 export function Heading({ title, children }) {
-  useEffect(() => {
-    document.title = `${title} · RaftQueue`;
-  }, [title]);
+  useEffect(() => setTabTitle({ view: title }), [title]);
   return html`<header class="heading"><h1>${breakable(title)}</h1><div class="buttons">${children}</div></header>`;
 }
 

@@ -33,4 +33,4 @@ export const isAccessible = (queue) =>
   session.queues.some((pattern) => (pattern.endsWith('*') ? queue.startsWith(pattern.slice(0, -1)) : queue === pattern));
 
 /** The message for an empty list of queues, if the token is restricted. */
-export const noAccessibleQueues = () => `No queues match this token's patterns: ${session.queues.join(', ')}.`;
+export const noAccessibleQueues = () => `No queues match your patterns: ${session.queues.join(', ')}.`;

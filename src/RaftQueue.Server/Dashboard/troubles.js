@@ -36,7 +36,8 @@ export function troubles(cluster) {
   for (const id of cluster.diskFull ? [cluster.nodeId, ...full] : full) {
     add(
       `The disk of node ${id} is full.`,
-      'Free up disk space and the node will resume automatically. If a majority of the disks are full, ' +
+      'Free up disk space and the node will resume automatically. ' +
+        (cluster.embeddedDirectory ? 'Until then, ' : 'If a majority of the disks are full, ') +
         'new jobs are rejected, but running jobs can still finish.',
     );
   }

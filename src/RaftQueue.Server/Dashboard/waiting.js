@@ -1,17 +1,25 @@
 // Explains why a queue's ready jobs are not starting, as far as this can be inferred from the queue's statistics.
 import { html } from './lib/preact.js';
+import { to } from './address.js';
 import { duration, plural } from './format.js';
 import { describeWorker, isSilent } from './history/lost-jobs.js';
 import { useSample } from './samples.js';
+import { session } from './session.js';
 
 const longWaitMs = 10_000;
+const maxNamedQueues = 5;
+
+/** The advice for a queue without a worker. Inside an application, workers are usually part of its code. */
+export const StartWorker = ({ queue }) =>
+  session.user
+    ? `Check that the application runs a worker for ${queue ? 'this queue' : 'each queue'}.`
+    : html`Start a worker with <code>raftqueue work ${queue ?? 'QUEUE'} -- COMMAND</code>.`;
 
 /**
  * Returns the reason as a short label and as a sentence, or null if there is no problem. `queue` must come from the latest
  * sample, which includes the completion rates.
  */
 export function whyWaiting({
-  name,
   paused,
   counts,
   settings: { concurrency, rate },
@@ -32,15 +40,18 @@ export function whyWaiting({
       text: heldBy.map(({ limit, jobs }) => `The limit ${limit} is holding back ${plural(jobs, 'job')}.`).join(' '),
     };
   if (oldestReadyAgeMs < longWaitMs) return null;
-  if (counts.leased === 0 && succeeded + failed === 0 && !(rate?.perMs > longWaitMs)) {
-    const [last] = workers.toSorted((one, other) => Date.parse(other.lastLeasedAt) - Date.parse(one.lastLeasedAt));
-    if (last && isSilent(last)) return { short: 'worker silent', text: describeWorker(last) };
+  const [last] = workers.toSorted((one, other) => Date.parse(other.lastLeasedAt) - Date.parse(one.lastLeasedAt));
+  // A queue with a low rate is idle between two permits, although it has a worker.
+  const awaitsPermit = rate && (rate.perMs > longWaitMs || (last && Date.now() - Date.parse(last.lastLeasedAt) < 2 * longWaitMs));
+  if (counts.leased === 0 && succeeded + failed === 0 && !awaitsPermit) {
+    if (last && isSilent(last)) return { short: 'worker silent', text: describeWorker(last), isUnattended: true };
     return {
       short: 'no worker',
       text: last
-        ? `${describeWorker(last)} It may have stopped, or be busy or stuck in another queue. To add a worker:`
-        : 'No worker appears to be processing this queue. Start one with:',
-      command: `raftqueue work ${name} -- …`,
+        ? `${describeWorker(last)} It may have stopped, or be busy or stuck in another queue.`
+        : 'No worker appears to be processing this queue.',
+      isUnattended: true,
+      needsWorker: true,
     };
   }
   if (rate)
@@ -62,6 +73,17 @@ export function WhyWaiting({ queue, limit, isShort }) {
   const why = limit ? { short: `limit ${limit}`, text: `Waiting for a permit from the limit ${limit}.` } : ofQueue;
   if (!why) return null;
   return isShort
-    ? html`<small title=${why.text}>${why.short}</small>`
-    : html`<span>${why.text} ${why.command && html`<code>${why.command}</code>`}</span>`;
+    ? html`<small class=${why.isUnattended ? 'badge bad' : null} title=${why.text}>${why.short}</small>`
+    : html`<span>${why.text} ${why.needsWorker && html`<${StartWorker} queue=${queue} />`}</span>`;
+}
+
+/** A notice that names the queues whose ready jobs no worker takes. */
+export function UnattendedQueues({ queues }) {
+  const names = queues.filter((queue) => whyWaiting(queue)?.isUnattended).map(({ name }) => name);
+  if (names.length === 0) return null;
+  const links = names
+    .slice(0, maxNamedQueues)
+    .map((name, index) => html`${index > 0 && ', '}<a href=${to('queues', name)}>${name}</a>`);
+  const others = names.length > maxNamedQueues && ` and ${plural(names.length - maxNamedQueues, 'other queue')}`;
+  return html`<p class="notice bad"><strong>No worker</strong> is taking the ready jobs of ${links}${others}.</p>`;
 }

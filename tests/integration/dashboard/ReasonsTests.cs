@@ -15,6 +15,7 @@ public sealed class ReasonsTests(Chromium chromium, LocalCluster cluster) : ICla
     [Fact]
     public async Task FailuresAreGroupedByTheirCause()
     {
+        const string Outer = "System.InvalidOperationException: Saving failed";
         Exception[] causes =
         [
             new InvalidDataException("UNIQUE constraint failed: Series.Name"),
@@ -35,9 +36,11 @@ public sealed class ReasonsTests(Chromium chromium, LocalCluster cluster) : ICla
         await chromium.VisitAsync(cluster.Http(1), "jobs?state=dead&queue=causes", async page =>
         {
             await Expect(page.Locator(".reasons a")).ToHaveTextAsync(expected);
-            await Expect(page.Locator(".jobs .error")).ToHaveTextAsync(expected);
-            await Chromium.SaveScreenshotsAsync(page, "causes");
-            await Chromium.AssertAccessibleAsync(page);
+            await Expect(page.Locator(".jobs .error"))
+                .ToHaveTextAsync(expected.SelectMany(cause => new[] { Outer, $"Caused by {cause}" }));
+            await Chromium.CheckLayoutAsync(page, "causes");
+            await page.Locator(".jobs td:first-child > a").First.ClickAsync();
+            await Expect(page.Locator("strong.error")).ToHaveTextAsync([Outer, $"Caused by {expected[0]}"]);
         });
     }
 

@@ -50,7 +50,7 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
             await ExpectButtonsAsync(page, "queues", "Longest wait", awaitedRow: "billing-eu");
             await ExpectButtonsAsync(page, "queues/billing-eu", "View jobs");
             await ExpectButtonsAsync(page, "jobs?state=dead&queue=billing-eu", "1 job", "Payload hidden", ["Add filter"]);
-            await ExpectButtonsAsync(page, $"jobs/{id}", "this token may not read payloads", buttons: ["Copy"]);
+            await ExpectButtonsAsync(page, $"jobs/{id}", "you may not read payloads", buttons: ["Copy"]);
             await ExpectButtonsAsync(page, "schedules", "Next 24 hours");
             await cluster.PutAsync("v1/quotas/billing-*", """{"maxQueues":1000}""");
             await ExpectButtonsAsync(page, "quotas", "Pattern", awaitedRow: "billing-*");

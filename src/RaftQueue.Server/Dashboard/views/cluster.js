@@ -13,11 +13,15 @@ export function Cluster() {
     return html`<${Heading} title="Cluster" />${error ? html`<${Failure} error=${error} />` : html`<${Empty}>Loading…<//>`}`;
   }
   const found = troubles(cluster);
+  const isEmbedded = cluster.embeddedDirectory !== undefined;
   const isLost = connection.unreachableSince !== null;
   return html`
-    <${Heading} title="Cluster"><span
+    <${Heading} title="Cluster">${
+      !isEmbedded &&
+      html`<span
       class="quiet">${cluster.clusterId}, cluster version ${cluster.clusterVersion ?? 'unknown'},
-      ${' '}as seen by node ${cluster.nodeId}</span><//>
+      ${' '}as seen by node ${cluster.nodeId}</span>`
+    }<//>
     <div role="status">
       ${found.map(
         ({ title, advice, bad }) =>
@@ -27,12 +31,22 @@ export function Cluster() {
         found.length === capacityProblems(cluster).length &&
         !isLost &&
         html`<p class="notice good">
-        <strong>All nodes are responding.</strong>${found.length === 0 && ' No action is needed.'}</p>`
+        <strong>${isEmbedded ? 'The node is running.' : 'All nodes are responding.'}</strong>${found.length === 0 && ' No action is needed.'}</p>`
       }
     </div>
-    ${cluster.shards.map((shard) => html`<${Shard} key=${shard.id} cluster=${cluster} shard=${shard} isLost=${isLost} />`)}
+    ${isEmbedded ? html`<${EmbeddedNode} cluster=${cluster} />` : cluster.shards.map((shard) => html`<${Shard} key=${shard.id} cluster=${cluster} shard=${shard} isLost=${isLost} />`)}
     <${Capacity} cluster=${cluster} />`;
 }
+
+const EmbeddedNode = ({ cluster }) => html`
+  <section class="card" aria-labelledby="embedded">
+    <h2 id="embedded">One node inside the application</h2>
+    <p><strong>Jobs are not replicated.</strong> Keep this directory across deployments, and back it up.</p>
+    <dl>
+      <dt>Directory</dt><dd><code>${cluster.embeddedDirectory}</code></dd>
+      <dt>Version</dt><dd>${cluster.version}</dd>
+    </dl>
+  </section>`;
 
 /** `isLost` is true if the node that serves the dashboard has stopped responding. */
 function Shard({ cluster, shard, isLost }) {

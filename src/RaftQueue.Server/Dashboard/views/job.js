@@ -3,7 +3,7 @@ import { html, useMemo, useState } from '../lib/preact.js';
 import { change, get, useLive } from '../api.js';
 import { to } from '../address.js';
 import { FlowSummary, JobLinks, relativesOf, useFlowOfJob } from '../flow/parts.js';
-import { attemptOfLimit, count, dateTime, duration, headline, plural, shortId, withShortId } from '../format.js';
+import { attemptOfLimit, count, dateTime, duration, errorSummary, headline, plural, shortId } from '../format.js';
 import { Explanation } from '../history/lost-jobs.js';
 import { Timeline } from '../history/timeline.js';
 import { JobLog, ReleaseNotice, useJobLog } from '../job-log.js';
@@ -88,7 +88,7 @@ function LastFailure({ job }) {
   return html`
     <section class="card">
       <h2>${title} ${!isDead && html`<small>attempt ${attemptOfLimit(job)}${next}</small>`}</h2>
-      <strong class="error">${breakable(withShortId(headline(job.error)))}</strong>
+      ${errorSummary(job.error).map((line) => html`<div><strong class="error">${breakable(line)}</strong></div>`)}
       <${Explanation} error=${job.error} />
       ${job.error.trim().includes('\n') && html`<${ErrorText} error=${job.error} label=${title} />`}
     </section>`;
@@ -230,7 +230,7 @@ const QueueOfJob = ({ id, queue }) => (isAccessible(queue) ? html`<a href=${to('
 const HiddenPayload = () => html`
   <section class="card"><h2>Payload</h2>
     <p class="quiet">The payload, result, resume state, headers, steps and log are hidden${' '}
-      because this token may not read payloads.</p>
+      because you may not read payloads.</p>
   </section>`;
 
 /** Shows indented JSON, or plain text if the value is a JSON string. */

@@ -8,7 +8,7 @@ import { Empty, Failure, Heading } from '../parts.js';
 import { Chart } from '../chart.js';
 import { failure, now, onSample } from '../samples.js';
 import { isRestricted, may, noAccessibleQueues, session } from '../session.js';
-import { WhyWaiting } from '../waiting.js';
+import { UnattendedQueues, WhyWaiting } from '../waiting.js';
 
 export function Overview({ address }) {
   const [, redraw] = useReducer((n) => n + 1, 0);
@@ -28,6 +28,7 @@ export function Overview({ address }) {
   return html`
     <${Heading} title="Overview" />
     <${Failure} error=${failure} />
+    <${UnattendedQueues} queues=${now.queues} />
     <ul class="figures">
       <${Figure} name="Ready" value=${count(now.counts.ready)} link=${to('jobs', '', { state: 'ready' })}
         hint="waiting for a worker" />
@@ -68,7 +69,7 @@ function Throughput() {
   return html`
     <section class="card">
       <h2>${title} <small>${span}</small></h2>
-      ${isRestricted() && html`<p class="quiet">Includes queues that this token cannot access.</p>`}
+      ${isRestricted() && html`<p class="quiet">Includes queues that you cannot access.</p>`}
       <${Chart} label=${`${title}, ${span}`} time=${time} lines=${[
         { name: 'Enqueued', values: lines.enqueued, colour: '--blue' },
         { name: 'Succeeded', values: lines.succeeded, colour: '--green' },

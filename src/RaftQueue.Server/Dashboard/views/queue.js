@@ -14,7 +14,7 @@ export function Queue({ address }) {
   const { name } = address;
   const { data: queue, error, refresh } = useLive(`queues/${encodeURIComponent(name)}`);
   const [operation, setOperation] = useState(null);
-  const isHeld = useWhyWaiting(name) !== null;
+  const why = useWhyWaiting(name);
   const history = html`<${History} address=${address} isOptional=${!queue} />`; // outlives a removed queue
   if (!queue) return html`<${Heading} title=${name} /><${Failure} error=${error} />${error?.status === 404 && history}`;
   const { counts, settings, paused, oldestReadyAgeMs, oldestGroupBlockedAgeMs, heldBy } = queue;
@@ -33,7 +33,7 @@ export function Queue({ address }) {
       This queue is ${unfinished < settings.maxJobs ? 'nearly full' : 'full'}: it has ${plural(unfinished, 'unfinished job')},
       ${' '}and its limit is ${count(settings.maxJobs)}.</p>`
     }
-    ${!paused && isHeld && html`<p class="notice"><${WhyWaiting} queue=${name} /></p>`}
+    ${!paused && why && html`<p class=${why.isUnattended ? 'notice bad' : 'notice'}><${WhyWaiting} queue=${name} /></p>`}
     ${
       operation &&
       html`<${Operation} key=${operation.id} ...${operation} finished=${refresh} close=${() => setOperation(null)} />`

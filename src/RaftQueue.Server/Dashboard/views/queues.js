@@ -7,6 +7,7 @@ import { JobType } from '../history/history.js';
 import { Action, Empty, Heading, State, countOf, stateName, states } from '../parts.js';
 import { useSample } from '../samples.js';
 import { isRestricted, may, noAccessibleQueues } from '../session.js';
+import { WhyWaiting, whyWaiting } from '../waiting.js';
 import { Queue } from './queue.js';
 
 const maxRows = 200;
@@ -81,7 +82,8 @@ function Row({ queue }) {
   return html`
     <tr>
       <td
-        data-label="Queue"><span><a href=${to('queues', name)}>${name}</a> ${paused && html`<${State} of="paused" />`}</span></td>
+        data-label="Queue"><span><a href=${to('queues', name)}>${name}</a> ${paused && html`<${State} of="paused" />`}
+        ${whyWaiting(queue)?.isUnattended && html`<${WhyWaiting} queue=${name} isShort />`}</span></td>
       ${states.map((state) =>
         cell(title(state), countOf(queue, state), count(countOf(queue, state)), to('jobs', '', { queue: name, state })),
       )}

@@ -8,6 +8,7 @@ import { readJobs } from '../job-lists.js';
 import { Empty, Failure, Heading, JobName, Time } from '../parts.js';
 import { now } from '../samples.js';
 import { isRestricted } from '../session.js';
+import { StartWorker } from '../waiting.js';
 
 const maxJobs = 1000;
 const maxMissing = 5;
@@ -87,11 +88,10 @@ export function Workers() {
 }
 
 const NoWorker = () => html`
-  <${Empty}>No worker is asking for work${isRestricted() && ' from the queues of this token'}${
+  <${Empty}>No worker is asking for work${isRestricted() && ' from your queues'}${
     now?.counts.ready > 0 &&
     html`, with <a href=${to('jobs', '', { state: 'ready' })}>${plural(now.counts.ready, 'job')}</a> ready to run`
-  }.
-    Start one with <code>raftqueue work QUEUE -- COMMAND</code>.<//>`;
+  }. <${StartWorker} /><//>`;
 
 function Worker({ name, jobs }) {
   const last = seen.get(name);

@@ -42,6 +42,8 @@ internal static class ClusterEndpoints
         ServerOptions options = context.Server.Options;
         string durability = options.QuorumMemory ? "quorum-memory" : "quorum-fsync";
         JsonObject cluster = Describe(status, hashes, durability, options.PeerTls?.Tls.ExpiresAt);
+        if (options.IsEmbedded)
+            cluster["embeddedDirectory"] = options.DataDirectory;
         cluster["capacity"] = context.Server.Capacity().ToJsonArray(Describe);
         return await context.WriteAsync(StatusCodes.Status200OK, cluster);
     }

@@ -79,11 +79,11 @@ public sealed partial class HistoryTests : IAsyncLifetime
         {
             const string Diagnosis = "The worker web-1 last took a job from reports 5 min ago, and 3 attempts timed out";
             await Expect(page.GetByText(Diagnosis)).ToBeVisibleAsync();
-            await Expect(page.GetByText("Start one")).ToHaveCountAsync(0);
+            await Expect(page.GetByText("Start a worker")).ToHaveCountAsync(0);
             await page.GotoAsync($"{InProcessNode.Address}/#/queues/reports");
             await Expect(page.Locator("h1")).ToHaveTextAsync("reports");
             await Expect(page.GetByText(Diagnosis)).ToBeVisibleAsync();
-            await Expect(page.GetByText("Start one")).ToHaveCountAsync(0);
+            await Expect(page.GetByText("Start a worker")).ToHaveCountAsync(0);
             await Chromium.SaveScreenshotsAsync(page, "stuck");
         });
     }

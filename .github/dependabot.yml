@@ -3,6 +3,8 @@ updates:
   - package-ecosystem: nuget
     directory: /
     schedule: { interval: weekly }
+    ignore: # See Directory.Packages.props.
+      - { dependency-name: "OpenTelemetry*", versions: [">= 1.21.0-0"] }
     groups:
       compatible: { update-types: [minor, patch] }
   - package-ecosystem: npm

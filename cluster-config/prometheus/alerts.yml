@@ -311,7 +311,7 @@ groups:
         expr: |
           max by (raftqueue_cluster) (max_over_time(raftqueue_backup_completed_timestamp_seconds[26h])) < time() - 26 * 3600
           and on (raftqueue_cluster) count_over_time(raftqueue_backup_completed_timestamp_seconds[1d] offset 26h)
-          and on (raftqueue_cluster) up
+          and on (raftqueue_cluster) (up or raftqueue_ready)
         for: 15m
         labels:
           severity: warning
@@ -337,8 +337,9 @@ groups:
           summary: Cluster {{ $labels.raftqueue_cluster }} still has cluster version {{ $value }}, although its nodes support a newer one.
           runbook: docs/operations/runbooks.md#14-an-upgrade-is-unfinished
 
+      # A node that pushes its metrics has no series "up".
       - alert: RaftQueueTargetsMissing
-        expr: absent(up{raftqueue_cluster!=""}) or count(raftqueue_ready{raftqueue_cluster=""})
+        expr: absent(up{raftqueue_cluster!=""} or raftqueue_ready) or count(raftqueue_ready{raftqueue_cluster=""})
         for: 10m
         labels:
           severity: warning

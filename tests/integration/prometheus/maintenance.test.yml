@@ -99,3 +99,18 @@ tests:
               summary: Cluster a still has cluster version 1, although its nodes support a newer one.
               runbook: docs/operations/runbooks.md#14-an-upgrade-is-unfinished
       - { alertname: RaftQueueUpgradeUnfinished, eval_time: 73h, exp_alerts: [] }
+
+  - name: an application that pushes its metrics has no series "up"
+    interval: 1h
+    input_series:
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a1"}', values: 1x30 }
+      - { series: 'raftqueue_backup_completed_timestamp_seconds{raftqueue_cluster="a", instance="a1"}', values: 0x30 }
+    alert_rule_test:
+      - { alertname: RaftQueueTargetsMissing, eval_time: 29h, exp_alerts: [] }
+      - alertname: RaftQueueBackupOld
+        eval_time: 29h
+        exp_alerts:
+          - exp_labels: { severity: warning, raftqueue_cluster: a }
+            exp_annotations:
+              summary: No backup of cluster a was seen in the last 26 hours.
+              runbook: docs/operations/runbooks.md#13-there-is-no-recent-backup

@@ -52,7 +52,8 @@ suite long-tests  both     "run_tests --filter Category=Long" always
 
 suite dashboard   program  test_dashboard                    $integration/dashboard src/RaftQueue.Server/Dashboard "${http[@]}" \
                                                              src/RaftQueue.AspNetCore tests/RaftQueue.TestKit*
-suite embedded    program  $integration/embedded/run.sh      "${node[@]}" docs/README.md docs/guides/embedded.md
+suite embedded    program  $integration/embedded/run.sh      "${node[@]}" docs/README.md docs/guides/embedded.md \
+                                                             cluster-config/prometheus
 suite examples    both     $integration/examples/run.sh      clients "${client[@]}" "${http[@]}" docs/guides docs/reference
 suite frameworks  program  $integration/frameworks/run.sh    src/RaftQueue.{Sqs,Faktory,JobService,Runtime/Leases}
 suite guides      program  $integration/guides/run.sh        "${node[@]}" docs/README.md docs/guides docs/reference

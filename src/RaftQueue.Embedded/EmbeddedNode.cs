@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using System.Net;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
@@ -23,10 +24,17 @@ internal sealed class EmbeddedNode : IDisposable
     private readonly TaskCompletionSource<Exception?> _loopFailure = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ServerContext _server;
     private readonly ApiPipeline _pipeline;
+    private readonly ServerMetrics _metrics;
     private readonly KestrelServer _kestrel;
     private readonly Lazy<Task> _stopped;
 
-    private EmbeddedNode(string directory, NodeEndpoint endpoint, RaftQueueNodeOptions settings, ILoggerFactory loggers)
+    private EmbeddedNode(
+        string directory,
+        NodeEndpoint endpoint,
+        RaftQueueNodeOptions settings,
+        ILoggerFactory loggers,
+        IMeterFactory meters
+    )
     {
         var options = new ServerOptions
         {
@@ -38,6 +46,7 @@ internal sealed class EmbeddedNode : IDisposable
             Members = [new MemberSetting(1, "embedded:0", Loopback)],
             AdminToken = new AdminToken(endpoint.Token),
             IsEmbedded = true,
+            Meter = meters.Create(NodeMeter.Name),
             MemoryBudgetMiB = settings.MemoryBudgetMiB,
             MaxStateMiB = settings.MaxStateMiB,
             // The log keeps at least four segments, and a request must fit in one.
@@ -51,6 +60,7 @@ internal sealed class EmbeddedNode : IDisposable
         Ended = Task.WhenAny(Node.Completion, _loopFailure.Task).Unwrap();
         _server = new ServerContext(Node, options, clock, logger, connections);
         _pipeline = new ApiPipeline(_server);
+        _metrics = new ServerMetrics(_server, options.Meter);
 
         var (kestrel, sockets) = (new KestrelServerOptions(), new SocketTransportOptions());
         WebHosting.Configure(kestrel, options, connections);
@@ -78,12 +88,13 @@ internal sealed class EmbeddedNode : IDisposable
         NodeEndpoint endpoint,
         RaftQueueNodeOptions settings,
         ILoggerFactory loggers,
+        IMeterFactory meters,
         CancellationToken cancellationToken
     )
     {
         // The node's threads must not inherit the caller's logging scope or trace.
         using AsyncFlowControl flow = ExecutionContext.SuppressFlow();
-        var node = new EmbeddedNode(directory, endpoint, settings, loggers);
+        var node = new EmbeddedNode(directory, endpoint, settings, loggers, meters);
         try
         {
             Task.Run(() => node.ListenAsync(cancellationToken), cancellationToken).GetAwaiter().GetResult();
@@ -132,6 +143,7 @@ internal sealed class EmbeddedNode : IDisposable
         var drain = TimeSpan.FromMilliseconds(_server.Options.DrainMs);
         using var timeout = new CancellationTokenSource(drain);
         _server.BeginStop();
+        _metrics.Dispose();
         Task http = _kestrel.StopAsync(timeout.Token);
         await _server.Services.Audit.FlushAsync().ConfigureAwait(false);
         await Node.StopAsync(drain).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -18,6 +19,7 @@ internal sealed partial class NodeLifetime(
     NodeDirectory directory,
     RaftQueueNodeOptions options,
     ILoggerFactory loggers,
+    IMeterFactory meters,
     IHostApplicationLifetime application
 ) : IHostedLifecycleService, IHealthCheck, IDisposable
 {
@@ -138,7 +140,7 @@ internal sealed partial class NodeLifetime(
         {
             try
             {
-                return EmbeddedNode.Start(directory.FullPath, _endpoint!, options, loggers, cancellationToken);
+                return EmbeddedNode.Start(directory.FullPath, _endpoint!, options, loggers, meters, cancellationToken);
             }
             catch (NodeStartException failure)
             {

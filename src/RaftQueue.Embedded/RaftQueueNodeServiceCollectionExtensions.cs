@@ -74,6 +74,7 @@ public static class RaftQueueNodeServiceCollectionExtensions
         // Services stop in reverse order, and any of them may use the client until it has stopped.
         services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(provider => provider.GetRequiredService<NodeLifetime>()));
         services.AddHealthChecks().AddCheck<NodeLifetime>("raftqueue_node");
+        NodeMeter.Enable(services);
         services
             .AddOptions<RaftQueueClientOptions>()
             .PostConfigure<IServiceProvider>(

@@ -1,4 +1,5 @@
 using System.Collections.ObjectModel;
+using System.Diagnostics.Metrics;
 using RaftQueue.Jobs;
 using RaftQueue.Primitives;
 
@@ -128,6 +129,9 @@ public sealed record NodeOptions
 
     /// <summary>The size of a shard's entries in flight. On a full disk, they must leave room in the last log segment.</summary>
     public long MaxUncommittedBytes { get; init; } = DefaultWalSegmentBytes / 8;
+
+    /// <summary>The meter for the node's histograms, or null for the process-wide one.</summary>
+    public Meter? Meter { get; init; }
 
     /// <summary>This node's peer address in <see cref="Members"/>, or empty for a joining node that is not listed.</summary>
     internal string PeerAdvertised => Members.FirstOrDefault(member => member.Id == NodeId)?.Peer ?? "";

@@ -2,11 +2,11 @@ using System.Diagnostics.Metrics;
 
 namespace RaftQueue.Storage;
 
-/// <summary>Records the disk's latency as a process metric.</summary>
-internal static class StorageMetrics
+/// <summary>Records the disk's latency on the given meter, or on that of the process.</summary>
+internal sealed class StorageMetrics(Meter? meter)
 {
-    private static readonly Meter Meter = new("RaftQueue");
-    private static readonly Histogram<double> LogSync = Meter.CreateHistogram(
+    private static readonly Meter ProcessMeter = new("RaftQueue");
+    private readonly Histogram<double> _logSync = (meter ?? ProcessMeter).CreateHistogram(
         "raftqueue.log.fsync.duration",
         "s",
         "Duration of the completed syncs of the log.",
@@ -17,5 +17,5 @@ internal static class StorageMetrics
         }
     );
 
-    public static void RecordLogSync(long microseconds) => LogSync.Record(microseconds / 1e6);
+    public void RecordLogSync(long microseconds) => _logSync.Record(microseconds / 1e6);
 }

@@ -4,27 +4,29 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Records the wait and run times of jobs as process metrics.</summary>
-internal static class JobTimes
+/// <summary>Records the wait and run times of jobs on the given meter, or on that of the process.</summary>
+internal sealed class JobTimes(Meter? meter)
 {
-    private static readonly Meter Meter = new("RaftQueue");
-    private static readonly Histogram<double> Waited = New(
+    private static readonly Meter ProcessMeter = new("RaftQueue");
+    private readonly Histogram<double> _waited = New(
+        meter,
         "raftqueue.job.wait.duration",
         "Time from when a job became due until it was leased."
     );
-    private static readonly Histogram<double> Ran = New(
+    private readonly Histogram<double> _ran = New(
+        meter,
         "raftqueue.job.run.duration",
         "Duration of an attempt, from the start of its lease to its end."
     );
 
-    public static void Record(ApplyOutput output)
+    public void Record(ApplyOutput output)
     {
-        Record(Waited, output.Waited);
-        Record(Ran, output.Ran);
+        Record(_waited, output.Waited);
+        Record(_ran, output.Ran);
     }
 
-    private static Histogram<double> New(string name, string help) =>
-        Meter.CreateHistogram(
+    private static Histogram<double> New(Meter? meter, string name, string help) =>
+        (meter ?? ProcessMeter).CreateHistogram(
             name,
             "s",
             help,

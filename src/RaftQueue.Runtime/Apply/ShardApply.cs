@@ -28,6 +28,7 @@ internal sealed class ShardApply
     private readonly CheckpointLoop _checkpoints;
     private readonly PageLoops _loops;
     private readonly ApplyOutput _output;
+    private readonly JobTimes _times;
     private readonly EntryReadAhead _entries;
     private readonly WaitingReads _reads;
     private LogIndex _holdBelow = NoHold;
@@ -59,6 +60,7 @@ internal sealed class ShardApply
             IsAwaited = job => Watches!.Has(job),
             Statistics = loop.Statistics,
         };
+        _times = new JobTimes(node.Options.Meter);
         Shard = shard;
         State = state;
         Store.ReadOtherShards(loop.StoreOf);
@@ -325,7 +327,7 @@ internal sealed class ShardApply
 
     private void RecordMetrics()
     {
-        JobTimes.Record(_output);
+        _times.Record(_output);
         Link.DeferredOutcomes += _output.DeferredItems;
         Link.JobsRemovedEarly += _output.RemovedHistory.Count;
         if (_output.RemovedHistory is not [var queue, ..] || _node.Clock.MonotonicMicroseconds < _historyLogNotBefore)

@@ -67,6 +67,7 @@ internal sealed record OpenedDirectory(
         {
             Shards = options.Shards,
             CacheBytesPerShard = Math.Max(MinLogCacheBytes, LogCacheBytes / options.Shards),
+            Meter = options.Meter,
             IsOnlyCopy = options.IsOnlyCopy,
             SegmentBytes = options.WalSegmentBytes,
             SyncBeforeReply = options.Durability == Durability.QuorumFsync,

@@ -81,6 +81,7 @@ internal static class NodeStartup
             DataDirectory = options.DataDirectory,
             PeerListen = options.Peer,
             HttpAdvertised = options.Members.FirstOrDefault(member => member.Id == options.NodeId)?.Http ?? "",
+            Meter = options.Meter,
             IsOnlyCopy = options.IsEmbedded,
             Join = options.Join,
             MembersMoved = options.MembersMoved,

@@ -29,6 +29,10 @@ internal sealed class QueueMetrics : IDisposable
     /// <summary>OpenTelemetry allocates 3 MiB for <see cref="MaxNames"/> labels, which most clusters never need.</summary>
     public const int InitialNames = 100;
 
+    // An application's OpenTelemetry keeps 2,000 series of each instrument by default, and merges the rest into one.
+    private const int MaxEmbeddedNames = 2_000 / JobStates.Count;
+    private const int MaxEmbeddedQueues = 200;
+
     private const int QueuesPerRead = 1_000;
 
     /// <summary>
@@ -37,19 +41,34 @@ internal sealed class QueueMetrics : IDisposable
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(1);
 
     private readonly ServerContext _server;
-    private readonly IMeterFactory _scope;
+    private readonly MeterOptions _options;
+    private readonly int _maxQueues;
+    private readonly int _maxNames;
+
+    // Each exporter collects on its own thread.
+    private readonly Lock _gate = new();
     private readonly HashSet<string> _names = [];
     private SizedMeter _meter;
     private List<Row> _rows = [];
+    private bool _isDisposed;
 
-    public QueueMetrics(ServerContext server, IMeterFactory scope)
+    public QueueMetrics(ServerContext server, MeterOptions options)
     {
         _server = server;
-        _scope = scope;
-        _meter = NewMeter(InitialNames);
+        _options = options;
+        (_maxQueues, _maxNames) = server.Options.IsEmbedded ? (MaxEmbeddedQueues, MaxEmbeddedNames) : (MaxQueues, MaxNames);
+        lock (_gate)
+            _meter = NewMeter(server.Options.IsEmbedded ? _maxNames : InitialNames);
     }
 
-    public void Dispose() => _meter.Dispose();
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _isDisposed = true;
+            _meter.Dispose();
+        }
+    }
 
     /// <summary>
     /// Creates the metric instruments. Their callbacks run in creation order, so the first callback reads the queue statistics
@@ -57,7 +76,7 @@ internal sealed class QueueMetrics : IDisposable
     /// </summary>
     private SizedMeter NewMeter(int capacity)
     {
-        var meter = new SizedMeter(_scope, capacity);
+        var meter = new SizedMeter(_options, capacity);
         meter.CreateObservableGauge(Jobs, ReadJobs, "{job}", "Number of jobs by state.");
         meter.CreateObservableGauge(
             "raftqueue.queue.retrying_jobs",
@@ -117,13 +136,22 @@ internal sealed class QueueMetrics : IDisposable
 
     private IEnumerable<Measurement<long>> ReadJobs()
     {
+        lock (_gate)
+            return _isDisposed ? [] : ReadJobsLocked();
+    }
+
+    private IEnumerable<Measurement<long>> ReadJobsLocked()
+    {
         _rows = Choose(Read(), _server.Node.AccessTokens);
         _names.UnionWith(_rows.Select(row => row.Queue));
         if (_names.Count > _meter.Capacity)
         {
+            // The running collection would end after the disposed instruments if no other one followed them.
+            using var placeholder = new Meter(_options);
+            placeholder.CreateObservableGauge<int>("raftqueue.placeholder", static () => []);
             _names.Clear();
             _meter.Dispose();
-            _meter = NewMeter(MaxNames);
+            _meter = NewMeter(_maxNames);
             // The new meter has no series of deleted queues. Its instruments report the current values later in this collection.
             return [];
         }
@@ -139,9 +167,9 @@ internal sealed class QueueMetrics : IDisposable
     /// Chooses the busiest queues, but gives one token more than its share only if no others need the space. A queue
     /// belongs to the oldest restricted token that may use it, and the queues without such a token share one owner.
     /// </summary>
-    private static List<Row> Choose(List<Row> rows, AccessTokenSet tokens)
+    private List<Row> Choose(List<Row> rows, AccessTokenSet tokens)
     {
-        if (rows.Count <= MaxQueues)
+        if (rows.Count <= _maxQueues)
             return rows;
         AccessToken[] owners =
         [
@@ -152,16 +180,16 @@ internal sealed class QueueMetrics : IDisposable
         var shares = new TokenShares();
         List<Row> chosen = [];
         List<Row> overShare = [];
-        foreach (Row row in rows.OrderByDescending(row => row.Enqueued).TakeWhile(_ => chosen.Count < MaxQueues))
+        foreach (Row row in rows.OrderByDescending(row => row.Enqueued).TakeWhile(_ => chosen.Count < _maxQueues))
         {
             byte[] queue = Encoding.UTF8.GetBytes(row.Queue);
             string owner = Array.Find(owners, token => QueuePatterns.Match(token.Queues.Span, queue))?.Name ?? "";
-            bool isWithinShare = shares.Allows(owner, 1, MaxQueues - chosen.Count);
+            bool isWithinShare = shares.Allows(owner, 1, _maxQueues - chosen.Count);
             (isWithinShare ? chosen : overShare).Add(row);
             shares.Add(owner, isWithinShare ? 1 : 0);
         }
 
-        return [.. chosen.Concat(overShare).Take(MaxQueues)];
+        return [.. chosen.Concat(overShare).Take(_maxQueues)];
     }
 
     /// <summary>
@@ -233,10 +261,13 @@ internal sealed class QueueMetrics : IDisposable
         return rows.Count - before;
     }
 
-    private double? SecondsSince(long? unixMs) => unixMs is { } at ? Math.Max(0, _server.Clock.WallUnixMs - at) / 1000.0 : null;
+    /// <summary>An application's older OpenTelemetry would keep exporting the last age if the series just ended.</summary>
+    private double? NoAge => _server.Options.IsEmbedded ? 0 : null;
+
+    private double? SecondsSince(long? unixMs) => unixMs is { } at ? Math.Max(0, _server.Clock.WallUnixMs - at) / 1000.0 : NoAge;
 
     /// <summary>A meter whose instruments each hold <paramref name="capacity"/> queue labels.</summary>
-    internal sealed class SizedMeter(IMeterFactory scope, int capacity) : Meter(new MeterOptions("RaftQueue") { Scope = scope })
+    internal sealed class SizedMeter(MeterOptions options, int capacity) : Meter(options)
     {
         public int Capacity => capacity;
     }

@@ -1,3 +1,5 @@
+using System.Diagnostics.Metrics;
+
 namespace RaftQueue.Storage;
 
 /// <summary>Configures the disk and memory usage of a node's write-ahead log.</summary>
@@ -33,6 +35,9 @@ public sealed record WalOptions
 
     /// <summary>Gets whether a log that has lost entries is rejected unchanged, because no peer could repair it.</summary>
     public bool IsOnlyCopy { get; init; }
+
+    /// <summary>Gets the meter for the duration of syncs, or null for the process-wide one.</summary>
+    public Meter? Meter { get; init; }
 
     public int Shards { get; init; } = 1;
 

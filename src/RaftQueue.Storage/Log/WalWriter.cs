@@ -12,6 +12,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     private readonly SegmentStore _segments = log.Store;
     private readonly BatchBuilder _builder = new(logs.Length);
     private readonly Queue<WalOperation> _pending = new();
+    private readonly StorageMetrics _metrics = new(options.Meter);
 
     // The state of each shard's log (such as where it starts and ends) after the batches written so far. The next batch stores it
     // in its header.
@@ -340,7 +341,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         // The metric includes the writes, because a slow disk delays a direct write instead of the sync.
         long begin = clock.MonotonicMicroseconds - _unsyncedWriteMicroseconds;
         Sync(segment);
-        StorageMetrics.RecordLogSync(clock.MonotonicMicroseconds - begin);
+        _metrics.RecordLogSync(clock.MonotonicMicroseconds - begin);
     }
 
     private void Sync(Segment segment)

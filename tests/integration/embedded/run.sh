@@ -5,6 +5,7 @@
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/nodes.sh
+. tests/scripts/prometheus.sh
 here=tests/integration/embedded
 log="$scratch/build.log"
 # NuGet caches packages by version, so every run has its own, and removes it afterwards.
@@ -50,5 +51,19 @@ mkdir "$scratch/small" && mount -t tmpfs -o size=100m none "$scratch/small" || a
 for scenario in idle_footprint crashes_overlap_and_move restore deleted_directory full_disk blocked_thread_pool \
   redeployment tools_beside_the_application tools_without_the_application tools_with_a_cluster; do
   check "${scenario//_/ }" python3 -B $here/scenarios.py "$scratch" "$port" "$scenario"
+done
+
+check "the application gets no package of the next .NET release, and no prerelease" \
+  [ -z "$(grep -E '"((System|Microsoft)\.[^/"]*/11\.|[^/"]*/[0-9.]+-)' "$scratch"/{quick-start,hangfire}/App.deps.json |
+    grep -v "$version")" ]
+require_prometheus
+rm -rf "$scratch"/small/*
+# The oldest OpenTelemetry that the guide names, and one that is newer than the server's, each with its exporter's version.
+for versions in 1.18.0/1.18.0-beta.1 1.21.0/1.20.1-beta.1; do
+  sdk="${versions%/*}"
+  build "metrics-$sdk" $here/MetricsProgram.cs RaftQueue.Embedded@"$version" OpenTelemetry.Extensions.Hosting@"$sdk" \
+    OpenTelemetry.Exporter.Prometheus.AspNetCore@"${versions#*/}" >"$log" 2>&1 || abort "the monitored application builds" "$log"
+  check "the cluster's alerts work with OpenTelemetry $sdk" \
+    python3 $here/alerts.py "$scratch/metrics-$sdk" "$scratch/small" "$port"
 done
 finish

@@ -16,13 +16,8 @@ internal static class MetricsEndpoint
 {
     public static void Map(WebApplication app, ServerContext server)
     {
-        IMeterFactory scope = app.Services.GetRequiredService<IMeterFactory>();
-        NodeMetrics.Add(scope.Create("RaftQueue"), server);
-        MaintenanceMetrics.Add(scope.Create("RaftQueue"), server);
-        QuotaMetrics.Add(scope.Create("RaftQueue"), server.Services.Quotas);
-        new CapacityMonitor(server.Capacity, server.Logger).AddMetrics(scope.Create("RaftQueue"));
-        var queues = new QueueMetrics(server, scope);
-        app.Lifetime.ApplicationStopped.Register(queues.Dispose);
+        var metrics = new ServerMetrics(server, app.Services.GetRequiredService<IMeterFactory>().Create("RaftQueue"));
+        app.Lifetime.ApplicationStopped.Register(metrics.Dispose);
         RequestDelegate scrape = ((IApplicationBuilder)app).New().UseOpenTelemetryPrometheusScrapingEndpoint(_ => true).Build();
         app.MapGetAndHead("/metrics", server.Handle(AccessPolicy.Metrics, WorkLane.Status, async context =>
             {

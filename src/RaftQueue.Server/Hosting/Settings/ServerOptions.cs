@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Diagnostics.Metrics;
 using System.Net;
 using RaftQueue.Faktory;
 using RaftQueue.Primitives;
@@ -153,6 +154,9 @@ public sealed record ServerOptions
 
     /// <summary>Whether the node runs inside an application, without a peer network. It is not a setting.</summary>
     internal bool IsEmbedded { get; init; }
+
+    /// <summary>See <see cref="NodeOptions.Meter"/>. It is not a setting.</summary>
+    internal Meter? Meter { get; init; }
 
     /// <summary>The certificate for clients, which the host loads when it starts, or null without HTTPS.</summary>
     internal HttpsCertificate? HttpsCertificate { get; init; }

@@ -30,7 +30,7 @@ internal sealed class OptionsReader<T>(string root, Dictionary<string, OptionsRe
             .. configuration
                 .GetSection(root)
                 .AsEnumerable()
-                .Where(entry => entry.Value is not null)
+                .Where(entry => !string.IsNullOrEmpty(entry.Value)) // WebApplicationFactory gives sections an empty value.
                 .Select(entry => entry.Key)
                 .Except(known, StringComparer.OrdinalIgnoreCase)
                 .Select(path =>

@@ -205,6 +205,15 @@ public sealed class EmbeddedNodeTests : IDisposable
     }
 
     [Fact]
+    public async Task AnEmptyValueOfASectionIsNotASetting()
+    {
+        // WebApplicationFactory passes every parent section of UseSetting in this way.
+        using IHost host = Build(builder => builder.Configuration["RaftQueue:Node"] = "");
+        await host.StartAsync();
+        Assert.True(Directory.Exists(Data));
+    }
+
+    [Fact]
     public async Task AStartupClassCanAddTheNode()
     {
         using IHost host = new HostBuilder().ConfigureServices(services => services.AddRaftQueueNode(Data)).Build();

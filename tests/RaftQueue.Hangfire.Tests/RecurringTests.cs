@@ -99,6 +99,8 @@ public sealed class RecurringTests : IAsyncLifetime
     {
         RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, "old"), Cron.Hourly());
         await Queue.Client.Administration.PauseScheduleAsync("hangfire:report");
+        using (IStorageConnection connection = JobStorage.Current.GetConnection())
+            Assert.Null(connection.GetRecurringJobs().Single().NextExecution);
         RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, "new"), Cron.Hourly());
         _time.Advance(TimeSpan.FromHours(1));
         Assert.Equal(0, await Queue.RunDueJobsAsync());

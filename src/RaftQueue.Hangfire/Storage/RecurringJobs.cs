@@ -70,7 +70,9 @@ internal sealed class RecurringJobs(StorageConnection connection)
             ["Misfire"] = MisfireOf(schedule.Missed).ToString("D"),
         };
         if (schedule.Cron is not null)
-            fields["NextExecution"] = schedule.NextRuns is [var next, ..] ? JobHelper.SerializeDateTime(next.UtcDateTime) : "";
+            fields["NextExecution"] = schedule is { Paused: false, NextRuns: [var next, ..] }
+                ? JobHelper.SerializeDateTime(next.UtcDateTime)
+                : "";
         if (schedule.LastJob is { } lastJob)
         {
             fields["LastJobId"] = lastJob;

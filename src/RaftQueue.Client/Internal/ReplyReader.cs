@@ -301,6 +301,7 @@ internal ref struct ReplyReader
     {
         Expect(JsonTokenType.StartObject);
         (string? token, long fence, DateTimeOffset expiresAt, TimeSpan? remaining) = (null, 0, default, null);
+        TimeSpan? timeout = null;
         while (NextMember(out ReadOnlySpan<char> name))
         {
             if (name is "token")
@@ -311,6 +312,8 @@ internal ref struct ReplyReader
                 expiresAt = _json.GetDateTimeOffset();
             else if (name is "remainingMs")
                 remaining = MillisecondsConverter.FromMilliseconds(_json.GetInt64());
+            else if (name is "timeoutMs")
+                timeout = MillisecondsConverter.FromMilliseconds(_json.GetInt64());
             else
                 return null;
         }
@@ -321,6 +324,7 @@ internal ref struct ReplyReader
             Fence = fence,
             ExpiresAt = expiresAt,
             Remaining = remaining,
+            Timeout = timeout,
         };
     }
 

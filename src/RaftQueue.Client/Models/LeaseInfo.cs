@@ -24,4 +24,10 @@ public sealed record LeaseInfo
     /// </summary>
     [JsonPropertyName("remainingMs")]
     public TimeSpan? Remaining { get; init; }
+
+    /// <summary>
+    /// The job's timeout, or null if it has none. It counts from the grant, and is only included in the lease response.
+    /// </summary>
+    [JsonPropertyName("timeoutMs")]
+    public TimeSpan? Timeout { get; init; }
 }

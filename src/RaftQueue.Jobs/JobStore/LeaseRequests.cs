@@ -279,11 +279,14 @@ internal sealed class LeaseRequests(
                 isReserved = true;
             }
 
-            writer.WriteRecordHeader(GrantView.RequiredFields);
+            RecordWriter record = writer.WriteRecordHeader(GrantView.RequiredFields);
             views.WriteJob(writer, grant.Slot, job, parts);
             writer.WriteUInt64(job.Fence);
             writer.WriteInt64(job.Time);
             writer.WriteInt64(job.Time - _entry.Now);
+            long? timeoutMs = _jobs.Rare(job).TimeoutMs;
+            if (record.BeginOptional(timeoutMs is not null))
+                writer.WriteInt64OrNil(timeoutMs);
         }
 
         return true;

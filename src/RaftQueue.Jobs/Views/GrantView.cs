@@ -3,8 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Views;
 
 /// <summary>
-/// One leased job in the result of a lease request, encoded as <c>[ job, fence, expiresAt, remainingMs ]</c>. <c>fence</c> is the
-/// lease's fencing token.
+/// One leased job in the result of a lease request, encoded as <c>[ job, fence, expiresAt, remainingMs ; timeoutMs ]</c>.
+/// <c>fence</c> is the lease's fencing token.
 /// </summary>
 public ref struct GrantView
 {
@@ -14,6 +14,7 @@ public ref struct GrantView
     public ulong Fence;
     public long ExpiresAtMs;
     public long RemainingMs;
+    public long? TimeoutMs;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out GrantView view)
     {
@@ -23,6 +24,7 @@ public ref struct GrantView
             && reader.TryReadUInt64(out view.Fence)
             && reader.TryReadInt64(out view.ExpiresAtMs)
             && reader.TryReadInt64(out view.RemainingMs)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64OrNil(out view.TimeoutMs))
             && reader.TryEndRecord(rest);
     }
 }

@@ -138,6 +138,8 @@ public static class JobReplies
         reply.Value(grant.Fence);
         Time(reply, JsonNames.ExpiresAt, grant.ExpiresAtMs);
         Number(reply, JsonNames.RemainingMs, grant.RemainingMs);
+        if (grant.TimeoutMs is { } timeoutMs)
+            reply.Member("timeoutMs"u8, timeoutMs);
         reply.EndObject();
     }
 

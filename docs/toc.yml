@@ -204,3 +204,4 @@
         - href: decisions/0044-ids-never-repeat.md
         - href: decisions/0045-the-value-check-compares-public-members.md
         - href: decisions/0046-one-interface-for-applications.md
+        - href: decisions/0047-push-delivery-has-a-window-per-queue.md

@@ -1,9 +1,6 @@
 # Makes prometheus and promtool available to a suite; source it after suite.sh.
 
-unpack_package() { # unpack_package PACKAGE
-  env -C "$scratch" apt-get download "$1" || { apt-get update -qq && env -C "$scratch" apt-get download "$1"; } || return 1
-  dpkg-deb -x "$scratch/$1"_*.deb "$scratch/debian"
-}
+. tests/scripts/debian.sh
 
 # If the programs are not on the PATH, this unpacks Debian's packages, because installing them would start a service on port 9090.
 require_prometheus() {

@@ -104,8 +104,10 @@ pushers: {}
 #    replicas: 2
 #    # The number of concurrent requests of each replica.
 #    concurrency: 10
+#    # The statuses with which a job succeeds, such as [204]. Defaults to any 2xx.
+#    successStatuses: []
 #    timeoutSeconds: 30
-#    # How long requests may continue when a pod stops. Defaults to timeoutSeconds plus 5, so that none is interrupted.
+#    # How long requests may continue when a pod stops. Defaults to timeoutSeconds plus 5. Raise it for jobs with longer timeouts.
 #    graceSeconds: 35
 #    podAnnotations: {}
 #    resources: { requests: { cpu: 100m }, limits: { memory: 256Mi } }

@@ -80,8 +80,7 @@ public sealed record WorkerOptions
     /// </summary>
     internal Action<Exception?>? OnLeaseRequest { get; set; }
 
-    /// <summary>While this returns true, the worker reports outcomes but starts no lease request. Must not block.</summary>
-    internal Func<bool>? IsPaused { get; set; }
+    internal IWorkerThrottle? Throttle { get; set; }
 
     /// <summary>Overrides the interval between lease extensions, for tests that must not depend on the lease duration.</summary>
     internal TimeSpan? ExtendInterval { get; set; }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using RaftQueue.Commands;
 using RaftQueue.Server.Hosting;
 
@@ -26,8 +27,14 @@ internal static class PushOptions
     private static readonly Option<TimeSpan?> Timeout = Durations.Option(
         "--timeout",
         "30s",
-        "With --url, how long to wait for the whole response before the attempt fails. Default: 30s."
+        "With --url, how long to wait for the whole response if the job has no timeout of its own. Default: 30s."
     );
+
+    private static readonly Option<string?> SuccessStatus = new("--success-status")
+    {
+        Description = "With --url, the statuses with which a job succeeds, such as 204 or 200,204. Default: any 2xx.",
+        HelpName = "LIST",
+    };
 
     private static readonly Option<string?> HeadersFile = new("--headers-file")
     {
@@ -41,7 +48,7 @@ internal static class PushOptions
         HelpName = "FILE",
     };
 
-    public static Option[] All => [Url, Timeout, HeadersFile, Authority];
+    public static Option[] All => [Url, Timeout, SuccessStatus, HeadersFile, Authority];
 
     /// <summary>Returns null without <c>--url</c>.</summary>
     /// <exception cref="UsageException">An option or an environment variable is invalid.</exception>
@@ -68,11 +75,17 @@ internal static class PushOptions
         {
             Url = url,
             Timeout = timeout,
+            SuccessStatuses = parsed.GetValue(SuccessStatus)?.Split(',').Select(ReadStatus).ToArray(),
             Headers = ReadHeaders(parsed.GetValue(HeadersFile)),
             SigningKey = ReadKey(),
             Authorities = authority is null ? null : ClientSettings.ReadAuthorities(Authority.Name, authority),
         };
     }
+
+    private static int ReadStatus(string text) =>
+        int.TryParse(text, CultureInfo.InvariantCulture, out int status) && status is >= 200 and <= 299
+            ? status
+            : throw new UsageException("--success-status must list statuses from 200 to 299, separated by commas.");
 
     /// <summary>An empty variable is an error, because a missing secret in a deployment must not turn signing off.</summary>
     private static byte[]? ReadKey()

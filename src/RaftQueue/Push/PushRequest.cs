@@ -13,7 +13,7 @@ internal sealed class PushRequest : HttpRequestMessage
     public PushRequest(PushTarget target, JobInfo job, DateTimeOffset now)
         : base(HttpMethod.Post, target.Url)
     {
-        byte[] body = job.PayloadBytes ?? Encoding.UTF8.GetBytes(job.Payload?.Text ?? "null");
+        byte[] body = job.PayloadBytes ?? Encoding.UTF8.GetBytes(job.Payload?.Text ?? "{}");
         string defaultType = job.PayloadBytes is null ? "application/json" : "application/octet-stream";
         Content = new TrackedContent(body);
         Content.Headers.TryAddWithoutValidation("Content-Type", Escape(job.ContentType ?? defaultType));
@@ -26,6 +26,11 @@ internal sealed class PushRequest : HttpRequestMessage
         Add("RaftQueue-Type", job.Type);
         Add("RaftQueue-Attempt", Text(job.Attempt));
         Add("RaftQueue-Fence", Text(job.Lease!.Fence));
+        Add("RaftQueue-Group", job.Group);
+        Add(
+            "RaftQueue-Scheduled-For",
+            job.ScheduledFor?.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture)
+        );
         Add("traceparent", job.Headers.GetValueOrDefault("traceparent"));
         if (target.SigningKey is not { } key)
             return;

@@ -13,6 +13,9 @@ internal sealed class PushTarget
 
     public required TimeSpan Timeout { get; init; }
 
+    /// <summary>The statuses with which a job succeeds, or null for every 2xx.</summary>
+    public IReadOnlyList<int>? SuccessStatuses { get; init; }
+
     public required IReadOnlyList<(string Name, string Value)> Headers { get; init; }
 
     /// <summary>The key with which requests are signed, or null.</summary>

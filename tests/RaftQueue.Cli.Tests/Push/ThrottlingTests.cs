@@ -1,47 +1,90 @@
+using RaftQueue.Client;
 using RaftQueue.Push;
 
 namespace RaftQueue.Cli.Tests;
 
 public sealed class ThrottlingTests
 {
-    private readonly Throttling _throttling = new();
-
-    [Theory]
-    [InlineData(0, 5, null)]
-    [InlineData(5, 0, 11)]
-    [InlineData(1, 5, 101)]
-    public void ARejectedJobFailsOnlyWhileOthersSucceed(int successes, int otherRejections, int? failsAt)
+    [Fact]
+    public void AWindowHalvesAndThenProbesAtMostEightSecondsApart()
     {
-        int? failedAt = null;
-        for (int round = 1; round <= 1000 && failedAt is null; round++)
+        var window = new ConcurrencyWindow(10);
+        List<int> sizes = [];
+        for (window.InFlight = 10; window.InFlight > 0; window.InFlight--)
         {
-            failedAt = _throttling.RecordRejection("job", retryAfter: null, nowMs: 0).Fails ? round : null;
-            for (int i = 0; i < successes; i++)
-                _throttling.RecordSuccess("other");
-            for (int i = 0; i < otherRejections; i++)
-                _throttling.RecordRejection("other", retryAfter: null, nowMs: 0);
+            window.Decrease(nowMs: 0);
+            sizes.Add(window.Size);
         }
 
-        Assert.Equal(failsAt, failedAt);
+        List<long> probes = [];
+        for (long nowMs = 0; nowMs < 32_000; nowMs++)
+        {
+            window.InFlight = window.CapacityAt(nowMs);
+            if (window.InFlight == 0)
+                continue;
+            probes.Add(nowMs);
+            window.Decrease(nowMs);
+            window.InFlight = 0;
+        }
+
+        Assert.Equal([5, 2, 1], sizes.Distinct());
+        Assert.Equal([250, 750, 1750, 3750, 7750, 15_750, 23_750, 31_750], probes);
+    }
+
+    [Theory]
+    [InlineData(1, 1, 1)]
+    [InlineData(10, 9, 11)]
+    [InlineData(1000, 14, 18)]
+    public void AWindowRecoversGradually(int maxSize, int minRounds, int maxRounds)
+    {
+        var window = new ConcurrencyWindow(maxSize) { InFlight = 1 };
+        while (window.ProbeIntervalMs == 0)
+            window.Decrease(nowMs: 0);
+        int rounds = 0;
+        for (; window.IsReduced && rounds <= maxRounds; rounds++)
+        {
+            for (int requests = window.Size; requests > 0; requests--)
+                window.Increase();
+        }
+
+        Assert.InRange(rounds, minRounds, maxRounds);
+        Assert.Equal(maxSize, window.Size);
     }
 
     [Fact]
-    public void AnOutageBehindAProxyPausesTheWorkerForLongerUntilAJobSucceeds()
+    public void ASlowQueueLimitsOnlyEveryOtherLeaseRequest()
     {
-        for (int i = 0; i < 1000; i++)
-            _throttling.RecordUnavailable(nowMs: 0);
-        Assert.Equal((true, false), (_throttling.IsPaused(nowMs: 3999), _throttling.IsPaused(nowMs: 4000)));
-        _throttling.RecordSuccess("job");
-        Assert.False(_throttling.IsPaused(nowMs: 0));
+        var throttle = new QueueThrottle(concurrency: 4, isEndpointDown: () => false, TextWriter.Null);
+        throttle.OnFailed("sms", "HTTP 502");
+        Assert.Equal([("mail sms", 2, 0), ("mail", 4, 50)], [Next(), Next()]);
+        throttle.OnSucceeded("mail");
+        Assert.Equal(("sms mail", 2, 0), Next());
+        Assert.Equal([true, true, false], [throttle.TryStart("sms"), throttle.TryStart("sms"), throttle.TryStart("sms")]);
+        Assert.Equal([("mail", 4, 50), ("mail", 4, 50)], [Next(), Next()]);
+
+        (string, int, int) Next()
+        {
+            WorkerStep step = throttle.Restrict(
+                new([])
+                {
+                    Queues = ["sms", "mail"],
+                    FreeSlots = 4,
+                    Prefetch = 50,
+                }
+            );
+            return (string.Join(' ', step.Queues), step.FreeSlots, step.Prefetch);
+        }
     }
 
     [Fact]
-    public void RepeatedRejectionsBackOffAndPauseTheWorkerBriefly()
+    public void AJobIsPostponedAHundredTimesByASecondToADay()
     {
-        double Reject(TimeSpan? retryAfter = null) => _throttling.RecordRejection("job", retryAfter, nowMs: 0).Delay.TotalSeconds;
-        Assert.Equal([1, 2, 4, 8, 16, 30, 30], Enumerable.Range(0, 7).Select(_ => Reject()).ToArray());
-        Assert.False(_throttling.IsPaused(nowMs: 0));
-        Assert.Equal((1, 120, 86_400), (Reject(TimeSpan.MinValue), Reject(TimeSpan.FromMinutes(2)), Reject(TimeSpan.MaxValue)));
-        Assert.Equal((true, false), (_throttling.IsPaused(nowMs: 0), _throttling.IsPaused(nowMs: 1000)));
+        var postponements = new Postponements();
+        for (int i = 0; i < 100; i++)
+            Assert.Equal(TimeSpan.FromSeconds(1), postponements.Postpone("a", TimeSpan.FromHours(-1)));
+        Assert.Null(postponements.Postpone("a", TimeSpan.Zero));
+        Assert.Equal(TimeSpan.FromDays(1), postponements.Postpone("b", TimeSpan.FromDays(9)));
+        postponements.Remove("a");
+        Assert.NotNull(postponements.Postpone("a", TimeSpan.Zero));
     }
 }

@@ -7,7 +7,7 @@
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/nodes.sh
-. tests/scripts/prometheus.sh # for unpack_package
+. tests/scripts/debian.sh
 . tests/integration/platform/procedures.sh
 docs="$PWD/docs"
 # Each node serves HTTPS on $port of its own address. The next ports are for peers, nginx and S3.

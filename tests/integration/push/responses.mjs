@@ -3,7 +3,9 @@ import { randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { test } from "node:test";
-import { api, listen, secret, start, until, url, work } from "./support.mjs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { gzipSync } from "node:zlib";
+import { api, isListening, listen, reply, secret, start, until, url, work } from "./support.mjs";
 
 const enqueue = (job, queue = randomUUID()) => api(`queues/${queue}/jobs`, { payload: { name: "Zoë" }, ...job });
 const outputOf = (pusher) => pusher.exited.then(() => pusher.output);
@@ -17,13 +19,23 @@ async function deliver(t, handle, { job, args = [], env } = {}) {
   return { ...(await api(`jobs/${id}`)), output: pusher.output };
 }
 
-const reply = (status, body, headers) => (response) => response.writeHead(status, headers).end(body);
 const endless = (response) => response.write("x".repeat(65_536), (error) => error || endless(response));
 
 for (const [name, handle, expected, args] of [
   ["JSON is the result", reply(200, '{"a":1}'), { state: "succeeded", result: { a: 1 } }],
   ["text is the result", reply(201, "OK"), { state: "succeeded", result: "OK" }],
   ["no body is no result", reply(204), { state: "succeeded", result: undefined }],
+  ["a binary body is dropped", reply(200, Buffer.from([0x89, 0x50, 0xff])), { state: "succeeded", result: undefined }],
+  [
+    "a compressed body is dropped",
+    reply(200, gzipSync("{}"), { "Content-Encoding": "gzip" }),
+    { state: "succeeded", result: undefined },
+  ],
+  [
+    "a compressed error has only its status",
+    reply(500, gzipSync("No"), { "Content-Encoding": "gzip", "Content-Type": "text/html" }),
+    { error: "HTTP 500" },
+  ],
   ["an endless body is dropped", endless, { state: "succeeded", result: undefined }],
   ["a result that the cluster rejects is dropped", reply(200, "\n".repeat(900_000)), { state: "succeeded" }],
   ["an error has its status and body", reply(500, "No\nstock"), { attempt: 1, error: "HTTP 500: No stock" }],
@@ -78,11 +90,20 @@ test("the request describes the job, and no secret is logged or stored", async (
   assert.doesNotMatch(job.error + job.output, /private-/);
 });
 
-test("a job that is rejected while others succeed fails", async (t) => {
-  const job = await enqueue({ payload: "poison", maxAttempts: 1 });
-  await listen(t, (response, payload) => reply(payload === "poison" ? 503 : 200, "", { "Retry-After": 0 })(response));
-  work(t, [job.queue, "--url", url]);
-  await until(async () => (await enqueue({}, job.queue)) && (await stateOf(job)) === "dead");
+test("the request names the group and the scheduled time", async (t) => {
+  const queue = randomUUID();
+  await api(`schedules/${queue}`, { queue, everyMs: 1000, job: { group: "Zoë" } }, "PUT");
+  t.after(() => api(`schedules/${queue}/pause`, {}));
+  let seen;
+  await listen(t, (response, _, headers) => response.end(() => (seen = headers)));
+  await work(t, [queue, "--url", url, "--once"]).exited;
+  const { scheduledFor } = await api(`jobs/${seen["raftqueue-job-id"]}`);
+  assert.deepEqual([seen["raftqueue-group"], seen["raftqueue-scheduled-for"]], ["Zo%C3%AB", scheduledFor]);
+});
+
+test("a job's own timeout replaces --timeout", async (t) => {
+  const slow = (response) => sleep(1500).then(() => response.end());
+  assert.equal((await deliver(t, slow, { job: { timeoutMs: 100 * 86_400_000 }, args: ["--timeout", "1s"] })).state, "succeeded");
 });
 
 test("an untrusted certificate uses no attempt, and a private authority is accepted", async (t) => {
@@ -131,12 +152,37 @@ test("the guide's receiver accepts only signed jobs", async (t) => {
   assert.equal((await fetch(url, { method: "POST", body: "{}" })).status, 401);
 });
 
+test("the guide's receiver verifies any payload", async (t) => {
+  start(t, "node", ["guide.mjs"]);
+  await until(() => isListening(url));
+  for (const [text, contentType] of [
+    ["a,b\n1,2", "text/csv"],
+    ["\x89PNG\xff", "image/png"],
+  ]) {
+    const { queue } = await enqueue({ payload: undefined, payloadBase64: btoa(text), contentType });
+    assert.match(await outputOf(work(t, [queue, "--url", url, "--success-status", "204", "--once"])), /succeeded/);
+  }
+});
+
+test("the guide's receiver skips a retry, but not an operator's second run", async (t) => {
+  const job = await enqueue({ retry: { baseMs: 1 } });
+  const receiver = start(t, "node", ["guide.mjs"]);
+  await until(() => isListening(url));
+  const push = (status) => work(t, [job.queue, "--url", url, "--success-status", status, "--once"]).exited;
+  const runs = () => receiver.output.split("Sending").length - 1;
+  assert.deepEqual([await push("200"), await push("204"), runs()], [1, 0, 1]);
+  await api(`jobs/${job.id}/retry`, {});
+  assert.deepEqual([await push("204"), runs()], [0, 2]);
+});
+
 test("invalid settings fail at startup without being repeated", async (t) => {
   for (const [args, env] of [
     ["--url ftp://private"],
     ["--url http://a:private@127.0.0.1"],
     ["--timeout 1s -- cat"],
-    ...["-- cat", "--max-prefetch 5", "--timeout 0s", "--url-ca ca.pem"].map((more) => [`--url ${url} ${more}`]),
+    ...["-- cat", "--max-prefetch 5", "--timeout 0s", "--success-status 404", "--success-status 204,", "--url-ca ca.pem"].map(
+      (more) => [`--url ${url} ${more}`],
+    ),
     ...["", "whsec_private=", "private!"].map((value) => [`--url ${url}`, { RAFTQUEUE_WEBHOOK_SECRET: value }]),
     ...["private", "a b: private", "Content-Length: 1", "A: 1\na: 2"].map((value) => [
       `--url ${url}`,

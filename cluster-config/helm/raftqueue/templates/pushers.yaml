@@ -44,6 +44,9 @@ spec:
             - --concurrency={{ dig "concurrency" 10 . | int }}
             - --timeout={{ $timeout }}s
             - --grace={{ $grace }}s
+            {{- with .successStatuses }}
+            - --success-status={{ join "," . }}
+            {{- end }}
             {{- if .headersSecretName }}
             - --headers-file=/etc/raftqueue/headers
             {{- end }}

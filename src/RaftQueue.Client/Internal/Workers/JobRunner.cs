@@ -90,9 +90,11 @@ internal sealed partial class JobRunner(
         bool hasSlot = true;
         try
         {
+            bool isAdmitted = options.Throttle?.TryStart(run.RunningJob.Job.Queue) ?? true;
+
             // The handler may block before its first await, which must not delay the other jobs.
             await Task.Yield();
-            await ProcessAsync(run).ConfigureAwait(false);
+            await ProcessAsync(run, isAdmitted).ConfigureAwait(false);
 
             // A release that may carry finished work gets as much time as an ack.
             bool isPlainRelease = run.Outcome!.IsRelease && run.RunningJob is { Resumable: null, State: null };
@@ -159,11 +161,15 @@ internal sealed partial class JobRunner(
     }
 
     /// <summary>Runs the handler and sets the job's outcome.</summary>
-    private async Task ProcessAsync(JobRun run)
+    private async Task ProcessAsync(JobRun run, bool isAdmitted)
     {
         RunningJob running = run.RunningJob;
         JobOutcome outcome = StillRunning;
-        if (ended.IsCancellationRequested || running.IsLeaseLost)
+        if (!isAdmitted)
+        {
+            outcome = JobOutcome.ReleaseUnstarted(reason: "The worker slowed the queue down.");
+        }
+        else if (ended.IsCancellationRequested || running.IsLeaseLost)
         {
             outcome = JobOutcome.ReleaseUnstarted();
         }
@@ -187,6 +193,8 @@ internal sealed partial class JobRunner(
             }
         }
 
+        if (isAdmitted)
+            options.Throttle?.OnEnded(running.Job.Queue);
         await run.OnHandledAsync(outcome).ConfigureAwait(false);
         await run.ReportFinalStateAsync(outcome.IsRelease ? _abortTimeout.Token : abortToken).ConfigureAwait(false);
     }

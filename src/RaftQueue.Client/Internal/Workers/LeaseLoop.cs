@@ -28,8 +28,6 @@ internal sealed partial class LeaseLoop(
     /// <summary>A poll that leaves out a queue is short, because its postponed outcomes may succeed meanwhile.</summary>
     private static readonly TimeSpan MaxPartialWait = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan PausePollInterval = TimeSpan.FromMilliseconds(50);
-
     private long _remaining = options.MaxJobs ?? long.MaxValue;
     private TimeSpan _wait = options.StopWhenEmpty ? TimeSpan.Zero : options.MaxWaitTime;
     private long _prefetchFrom;
@@ -88,10 +86,12 @@ internal sealed partial class LeaseLoop(
             }
 
             heldJobs = int.MaxValue;
-            if (_unanswered is null && options.IsPaused?.Invoke() == true)
+            if (_unanswered is null && options.Throttle is { } throttle)
+                step = throttle.Restrict(step);
+            if (step.FreeSlots == 0)
             {
                 HandBack(step);
-                ended.WaitHandle.WaitOne(PausePollInterval);
+                options.Throttle!.WaitForCapacity();
                 continue;
             }
 
@@ -101,7 +101,11 @@ internal sealed partial class LeaseLoop(
             if (Lease(request, _unanswered is null ? step.Outcomes : []) is not { } runs)
                 continue;
             Start(runs, request.MaxJobs);
-            if (runs.Length > 0 || step.Outcomes.Count > 0 || !options.StopWhenEmpty)
+            if (runs.Length > 0 || step.Outcomes.Count > 0)
+                continue;
+            if (step.IsThrottled)
+                options.Throttle!.WaitForCapacity();
+            if (request.Queues.Count < step.Queues.Count || step.IsThrottled || !options.StopWhenEmpty)
                 continue;
 
             // The outcome of a job may make further jobs ready, so ask again after each one.
@@ -201,8 +205,8 @@ internal sealed partial class LeaseLoop(
             LeaseDuration = options.LeaseDuration,
 
             // A request that reports outcomes does not long-poll, because that would delay their results. Neither does the first
-            // request after a failure, which checks whether the cluster has recovered.
-            Wait = step.Outcomes.Count > 0 || _backoff is not null ? TimeSpan.Zero : wait,
+            // request after a failure, which checks whether the cluster has recovered, or one that omits a throttled queue.
+            Wait = step.Outcomes.Count > 0 || step.IsThrottled || _backoff is not null ? TimeSpan.Zero : wait,
             Worker = options.Name,
             PullAhead = runner.MayPullAhead ? options.PullAhead : null,
             Finish =

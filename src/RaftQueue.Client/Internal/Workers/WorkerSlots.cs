@@ -234,6 +234,9 @@ internal readonly record struct WorkerStep(IReadOnlyList<PendingOutcome> Outcome
 
     public int Prefetch { get; init; }
 
+    /// <summary>Whether a throttle has left out a queue, which may have capacity again at any moment.</summary>
+    public bool IsThrottled { get; init; }
+
     /// <summary>The number of jobs that are running, or whose outcomes are being reported in separate requests.</summary>
     public int HeldJobs { get; init; }
 

@@ -1,0 +1,69 @@
+// Which responses slow a queue down, and what happens to the other queues meanwhile.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { countsOf, enqueueMany, listen, reply, until, url, work } from "./support.mjs";
+
+const immediately = { backoff: "fixed", baseMs: 1, jitter: 0 };
+const hang = () => {};
+
+for (const [name, fail, concurrency] of [
+  ["429", reply(429), 1],
+  ["429 with Retry-After", reply(429, "", { "Retry-After": 1 }), 1],
+  ["500", reply(500), 10],
+  ["timeouts", hang, 10],
+]) {
+  test(`two queues with ${name} do not starve a later one`, async (t) => {
+    const failing = await Promise.all(
+      [1, 2].map(() => enqueueMany(50, { payload: "sms", maxAttempts: 1000, retry: immediately })),
+    );
+    const mail = await enqueueMany(20);
+    let [failures, mails] = [0, 0];
+    await listen(t, async (response, payload) => {
+      if (payload !== "sms") return response.end(String(mails++));
+      failures++;
+      await sleep(20);
+      fail(response);
+    });
+    work(t, [...failing, mail, "--url", url, "--concurrency", concurrency, "--timeout", "1s"]);
+    await until(() => mails >= 20 || failures > 60 + 10 * concurrency);
+    assert.ok(mails >= 20, `${mails} mails were sent during ${failures} failures.`);
+  });
+}
+
+for (const [name, handle, slowsDown, job] of [
+  ...[404, 429, 502, 503, 504].map((status) => [status, reply(status), true]),
+  ["a broken connection", (response) => response.destroy(), true],
+  ["the job's own timeout", hang, true, { timeoutMs: 1000 }],
+  ...[400, 500].map((status) => [status, reply(status), false]),
+  ["404 that forbids a retry", reply(404, "", { "RaftQueue-Retry": "false" }), false],
+]) {
+  test(`${name} fails the attempt, and ${slowsDown ? "slows" : "does not slow"} the queue down`, async (t) => {
+    const queue = await enqueueMany(3, { maxAttempts: 1, ...job });
+    await listen(t, handle);
+    const pusher = work(t, [queue, "idle", "--url", url, "--drain"]);
+    await pusher.exited;
+    assert.deepEqual([(await countsOf(queue)).dead, pusher.output.includes("slows down")], [3, slowsDown]);
+  });
+}
+
+test("Retry-After postpones only its job", async (t) => {
+  const queue = await enqueueMany(1000);
+  await listen(t, reply(429, "", { "Retry-After": 3600 }));
+  const pusher = work(t, [queue, "--url", url, "--concurrency", "10"]);
+  await until(async () => (await countsOf(queue)).scheduled === 1000);
+  assert.doesNotMatch(pusher.output, /slows down/);
+});
+
+test("a route that disappears during a fast backlog costs few attempts", async (t) => {
+  const queue = await enqueueMany(1000);
+  let [requests, failures, isRestored] = [0, 0, false];
+  await listen(t, (response) => reply(++requests > 500 && !isRestored && ++failures ? 404 : 204)(response));
+  work(t, [queue, "--url", url, "--concurrency", "10"]);
+  await until(() => failures > 0);
+  await sleep(3000);
+  assert.ok(failures <= 30, `${failures} attempts failed.`);
+  await until(async () => (await countsOf(queue)).leased === 0);
+  isRestored = true;
+  await until(async () => (await countsOf(queue)).succeeded === 1000);
+});

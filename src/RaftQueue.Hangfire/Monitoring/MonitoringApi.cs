@@ -1,7 +1,6 @@
 using Hangfire.States;
 using Hangfire.Storage;
 using Hangfire.Storage.Monitoring;
-using RaftQueue.Client;
 using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Hangfire;

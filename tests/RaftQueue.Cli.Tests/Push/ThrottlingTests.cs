@@ -55,9 +55,8 @@ public sealed class ThrottlingTests
     public void ASlowQueueLimitsOnlyEveryOtherLeaseRequest()
     {
         var throttle = new QueueThrottle(concurrency: 4, isEndpointDown: () => false, TextWriter.Null);
-        throttle.OnFailed("sms", "HTTP 502");
-        Assert.Equal([("mail sms", 2, 0), ("mail", 4, 50)], [Next(), Next()]);
-        throttle.OnSucceeded("mail");
+        throttle.OnFailed("sms", TimeSpan.Zero, "HTTP 502");
+        Assert.Equal([("sms mail", 2, 0), ("mail", 4, 50)], [Next(), Next()]);
         Assert.Equal(("sms mail", 2, 0), Next());
         Assert.Equal([true, true, false], [throttle.TryStart("sms"), throttle.TryStart("sms"), throttle.TryStart("sms")]);
         Assert.Equal([("mail", 4, 50), ("mail", 4, 50)], [Next(), Next()]);

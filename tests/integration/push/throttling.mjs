@@ -67,3 +67,28 @@ test("a route that disappears during a fast backlog costs few attempts", async (
   isRestored = true;
   await until(async () => (await countsOf(queue)).succeeded === 1000);
 });
+
+test("a queue whose requests fail slowly leaves the slots to a later one", async (t) => {
+  const queues = [await enqueueMany(200, { payload: "sms" }), await enqueueMany(200)];
+  let [failures, mails] = [0, 0];
+  await listen(t, async (response, payload) => {
+    await sleep(payload === "sms" ? 500 : 60);
+    reply(payload === "sms" ? ++failures && 500 : ++mails && 204)(response);
+  });
+  work(t, [...queues, "--url", url, "--concurrency", "10"]);
+  await until(() => mails >= 200 || failures > 50);
+  assert.ok(mails >= 200, `${mails} mails were sent during ${failures} failures.`);
+});
+
+test("a queue keeps its priority after single errors, and regains it after many", async (t) => {
+  const queues = [await enqueueMany(30, { maxAttempts: 1 }), await enqueueMany(1000, { payload: "bulk" })];
+  const seen = [];
+  await listen(t, async (response, payload) => {
+    seen.push(payload);
+    await sleep(60);
+    reply([2, 5, 6, 10, 11, 12].includes(payload) ? 500 : 204)(response);
+  });
+  work(t, [...queues, "--url", url]);
+  await until(() => seen.includes(29));
+  assert.match(seen.join(" "), /^[\d ]+ 12( bulk){0,50} 13[\d ]+ 29/);
+});

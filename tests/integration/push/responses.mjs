@@ -180,9 +180,9 @@ test("invalid settings fail at startup without being repeated", async (t) => {
     ["--url ftp://private"],
     ["--url http://a:private@127.0.0.1"],
     ["--timeout 1s -- cat"],
-    ...["-- cat", "--max-prefetch 5", "--timeout 0s", "--success-status 404", "--success-status 204,", "--url-ca ca.pem"].map(
-      (more) => [`--url ${url} ${more}`],
-    ),
+    ...["-- cat", "--timeout 0s", "--success-status 404", "--success-status 204,", "--url-ca ca.pem"].map((more) => [
+      `--url ${url} ${more}`,
+    ]),
     ...["", "whsec_private=", "private!"].map((value) => [`--url ${url}`, { RAFTQUEUE_WEBHOOK_SECRET: value }]),
     ...["private", "a b: private", "Content-Length: 1", "A: 1\na: 2"].map((value) => [
       `--url ${url}`,

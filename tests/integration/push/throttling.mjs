@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { countsOf, enqueueMany, listen, reply, until, url, work } from "./support.mjs";
+import { api, countsOf, enqueueMany, listen, reply, until, url, work } from "./support.mjs";
 
 const immediately = { backoff: "fixed", baseMs: 1, jitter: 0 };
 const hang = () => {};
@@ -66,6 +66,21 @@ test("a route that disappears during a fast backlog costs few attempts", async (
   await until(async () => (await countsOf(queue)).leased === 0);
   isRestored = true;
   await until(async () => (await countsOf(queue)).succeeded === 1000);
+});
+
+test("prefetched jobs are returned when their queue slows down", async (t) => {
+  const queue = await enqueueMany(1000, { retry: { baseMs: 1 } });
+  let requests = 0;
+  await listen(t, (response) => reply(++requests % 97 === 0 ? 502 : 204)(response));
+  // With one slot, only a prefetched job can be leased before its queue slows down.
+  work(t, [queue, "--url", url]);
+  await until(async () => (await countsOf(queue)).succeeded === 1000);
+  const { jobs } = await api(`jobs?queue=${queue}&limit=1000&fields=attempt,attempts`);
+  assert.ok(jobs.some(({ attempts }) => attempts.some(({ reason }) => reason?.includes("slowed the queue down"))));
+  assert.equal(
+    jobs.reduce((sum, job) => sum + job.attempt, 0),
+    requests,
+  );
 });
 
 test("a queue whose requests fail slowly leaves the slots to a later one", async (t) => {

@@ -50,6 +50,10 @@ chart_delivers() { # chart_delivers RESULT [HELM-OPTION…]
   jq '.containers[0]' <<<"$pod" | delivers "$1"
 }
 
+chart_rejects_200() {
+  ! chart_delivers signed --set-json 'pushers.mail.successStatuses=[202,204]' && grep -q "failed: HTTP 200" "$scratch/output"
+}
+
 compose_delivers() {
   example docker-compose >"$scratch/app.yml" &&
     docker-compose -f docker-compose.cluster.yml -f "$scratch/app.yml" config --format json |
@@ -79,4 +83,5 @@ check "the chart's pusher sends further headers, and trusts a private CA" chart_
   --set "pushers.mail.url=https://127.0.0.1:$((port + 11))/jobs" \
   --set pushers.mail.headersSecretName=extra,pushers.mail.caSecretName=private
 check "the Compose guide's pusher delivers a signed job" compose_delivers
+check "the chart's pusher requires its success statuses" chart_rejects_200
 finish

@@ -63,6 +63,7 @@ public sealed class PeerTls(
                     new SslClientAuthenticationOptions
                     {
                         TargetHost = host,
+                        AllowRenegotiation = false, // it would block senders; servers reject it by default
                         AllowTlsResume = false,
                         ClientCertificateContext = _certificate,
                         CertificateChainPolicy = Policy(),

@@ -43,6 +43,57 @@ public sealed class PeerTlsTests : IDisposable
         Assert.Equal("orderly", one.Handler.Events.Last(item => item.What == "disconnected").Text);
     }
 
+    /// <summary>The caller sends messages of 60 KB itself, and the writer thread sends those of 1 MB.</summary>
+    [Theory]
+    [InlineData(true, 60_000, false)]
+    [InlineData(true, 1_000_000, false)]
+    [InlineData(true, 1_000_000, true)]
+    [InlineData(false, 60_000, false)]
+    public async Task APeerThatStopsReadingBlocksNoSenderAndLosesNothing(bool hasTls, int messageBytes, bool senderStops)
+    {
+        await using TestNode two = Node(2, hasTls ? Of(_authority) : null);
+        await using TestNode one = Node(1, hasTls ? Of(_authority) : null);
+        await ConnectAsync(one, two);
+        var resume = new TaskCompletionSource();
+        two.Handler.ReadGate = resume.Task;
+        List<byte[]> sent;
+        Task stopping;
+        try
+        {
+            sent = await Task.Run(() => FillAsync(one, two, messageBytes)).WaitAsync(TimeSpan.FromSeconds(20));
+            Assert.True(one.Send(two, [1], urgent: true));
+            Assert.True(two.Send(one, [2]));
+            await one.Handler.UntilAsync("received");
+            stopping = senderStops ? one.DisposeAsync().AsTask() : Task.CompletedTask;
+        }
+        finally
+        {
+            resume.SetResult();
+        }
+
+        List<byte[]> received = await ReceiveAsync(two, sent.Count + 1);
+        Assert.InRange(received.FindIndex(payload => payload is [1]), 0, sent.Count - 1);
+        Assert.Equal(sent, received.Where(payload => payload is not [1]), AreEqual);
+        await stopping;
+    }
+
+    [Fact]
+    public async Task ConcurrentSendersInBothDirectionsKeepTheirOrder()
+    {
+        await using TestNode one = Node(1, Of(_authority));
+        await using TestNode two = Node(2, Of(_authority));
+        await ConnectAsync(one, two);
+        byte[][] sent = [.. Enumerable.Range(0, 900).Select(i => RandomNumberGenerator.GetBytes(i % 50 == 0 ? 100_000 : 1 + i))];
+        static int SenderOf(byte[] payload) => payload[0] % 3;
+        await Task.WhenAll(
+            from payloads in sent.GroupBy(SenderOf)
+            from node in new[] { one, two }
+            select Task.Run(() => Assert.All(payloads, payload => Assert.True(node.Send(node == one ? two : one, payload))))
+        );
+        foreach (TestNode node in new[] { one, two })
+            Assert.Equal(sent.OrderBy(SenderOf), (await ReceiveAsync(node, sent.Length)).OrderBy(SenderOf), AreEqual);
+    }
+
     [Theory]
     [InlineData("another authority's")]
     [InlineData("none")]
@@ -142,6 +193,46 @@ public sealed class PeerTlsTests : IDisposable
                 [_authority]
             ).FindValidationError()
         );
+    }
+
+    private static bool AreEqual(byte[] left, byte[] right) => left.AsSpan().SequenceEqual(right);
+
+    /// <summary>Only one node can dial, so no second connection replaces the first.</summary>
+    private static async Task ConnectAsync(TestNode dialer, TestNode listener)
+    {
+        listener.Network.UpdatePeers([new PeerAddress(dialer.Id, "")]);
+        listener.Network.Start(listener.Handler);
+        dialer.Start(listener);
+        await dialer.UntilConnectedAsync(listener);
+        await listener.UntilConnectedAsync(dialer);
+    }
+
+    /// <summary>Sends until the queue stays full, and returns the accepted messages.</summary>
+    private static async Task<List<byte[]>> FillAsync(TestNode from, TestNode to, int messageBytes)
+    {
+        List<byte[]> sent = [];
+        while (sent.Count * messageBytes < 100_000_000)
+        {
+            byte[] payload = RandomNumberGenerator.GetBytes(messageBytes);
+            if (!from.Send(to, payload))
+            {
+                await Task.Delay(50);
+                if (!from.Send(to, payload))
+                    return sent;
+            }
+
+            sent.Add(payload);
+        }
+
+        throw new InvalidOperationException("The sender accepts more than its queue and the kernel can hold.");
+    }
+
+    private static async Task<List<byte[]>> ReceiveAsync(TestNode node, int count)
+    {
+        await node.Handler.UntilAsync(events =>
+            events.Count(item => item.What == "received") >= count || events.Exists(item => item.What == "disconnected")
+        );
+        return [.. node.Handler.Events.Where(item => item.What == "received").Select(item => item.Payload)];
     }
 
     private static TestNode Node(int id, PeerTls? tls) =>

@@ -30,6 +30,9 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
     /// <summary>Gets the first failed dial. It is not in <see cref="Events"/>, because any connection may need a retry.</summary>
     public TaskCompletionSource<string> FirstDialFailure { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <summary>Gets or sets a task for which the reader thread waits before it records a message.</summary>
+    public Task ReadGate { get; set; } = Task.CompletedTask;
+
     public List<Event> Events
     {
         get
@@ -66,6 +69,7 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
 
     public void Received(NodeId peer, FrameKind kind, ShardId shard, ReadOnlyMemory<byte> payload)
     {
+        ReadGate.Wait();
         if (!IsConnected(peer))
             Violation ??= "received while not connected";
         Add(new Event("received", peer, $"shard {shard}", kind, payload.ToArray()), connects: null);

@@ -94,7 +94,8 @@ suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm
 suite conformance program  $integration/conformance/run.sh   clients "${client[@]}" "${http[@]}"
 suite python      program  $integration/python/run.sh        {clients,samples,samples/import}/python docs/README.md \
                                                              docs/guides/python{.md,} "${http[@]}"
-suite gray        program  "$faults/gray/run.sh$short"       "${node[@]}" $integration/conformance/{dotnet,python,typescript}
+suite gray        program  "$faults/gray/run.sh$short${short:+ --plain}" "${node[@]}" \
+  $integration/conformance/{dotnet,python,typescript}
 
 suite resume            program $integration/resume/run.sh              soak
 suite tour              program $integration/tour/run.sh                soak
@@ -121,6 +122,6 @@ suite partition-mutants -       jepsen-style-tests/mutants/partition.sh soak
 suite release-full      -       $integration/release/full.sh            soak
 suite dockerfile        -       $faults/compose/dockerfile.sh           soak
 
-suite partition-5         program "$faults/partition/run.sh --nodes 5"           soak
+suite partition-5         program "$faults/partition/run.sh --nodes 5 --plain"   soak
 suite partition-compose   program "$faults/partition/run.sh --compose"           soak
 suite partition-compose-5 program "$faults/partition/run.sh --compose --nodes 5" soak

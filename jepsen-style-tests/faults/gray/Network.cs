@@ -18,7 +18,9 @@ internal sealed class Network(string name)
 
     public static string Address(int host) => $"10.0.0.{host}";
 
-    public static string PeerName(int node) => $"node{node}.test:{PeerPort}";
+    public static string HostName(int node) => $"node{node}.test";
+
+    public static string PeerName(int node) => $"{HostName(node)}:{PeerPort}";
 
     public string Namespace(int host) => $"/run/netns/{name}-{host}";
 

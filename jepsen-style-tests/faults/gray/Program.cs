@@ -1,10 +1,12 @@
 using System.Net.Sockets;
 using RaftQueue.Gray;
+using RaftQueue.Harness;
 
 // Runs each row on a new cluster and prints the table. Started by run.sh, which sets up the network and counts the checks.
 bool isShort = args.Contains("--short");
 bool withEtcd = !isShort && !args.Contains("--no-etcd");
-string[] names = [.. args[2..].Except(["--short", "--no-etcd", "--only"])];
+bool withTls = !args.Contains("--plain");
+string[] names = [.. args[2..].Except(["--short", "--no-etcd", "--plain", "--only"])];
 if (names.Except(Rows.All.Select(row => row.Name)).FirstOrDefault() is { } unknown)
 {
     Console.Error.WriteLine($"'{unknown}' is not an option or one of {string.Join(", ", Rows.All.Select(row => row.Name))}.");
@@ -13,6 +15,8 @@ if (names.Except(Rows.All.Select(row => row.Name)).FirstOrDefault() is { } unkno
 
 if (isShort && names.Length == 0)
     names = ["slow-disks", "slow-dns"];
+if (withTls)
+    PeerCertificates.Issue($"{args[0]}/bin/raftqueue", args[0], Network.Nodes.Select(Network.HostName));
 var network = new Network(args[1]);
 NameServer.Start(Network.FirstNameServer);
 NameServer.Start(Network.Harness);
@@ -24,7 +28,7 @@ foreach (Row row in Rows.All.Where(row => names.Length == 0 || names.Contains(ro
 {
     var result = new RowResult(row.Name, args[0], checksTargets: !isShort);
     var etcd = new RowResult($"{row.Name}-etcd", args[0], checksTargets: false);
-    Run(new QueueTrial(network, result), row.Run);
+    Run(new QueueTrial(network, result, withTls), row.Run);
     if (withEtcd && row.Run is Action<Trial> portable)
         Run(new EtcdTrial(network, etcd), portable);
     table.AddRange(result.TableRows(etcd));

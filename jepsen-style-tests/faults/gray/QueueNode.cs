@@ -3,8 +3,14 @@ using RaftQueue.Harness;
 namespace RaftQueue.Gray;
 
 /// <summary>A node with default settings that knows its peers by name, and whose disk slowdisk.c can delay.</summary>
-internal sealed class QueueNode(RowResult row, int id, NodeEndpoints[] endpoints)
-    : ProcessNode($"{row.Scratch}/bin/raftqueue", row.Folder, id, endpoints, "\"AllowAnonymous\": true,")
+internal sealed class QueueNode(RowResult row, int id, NodeEndpoints[] endpoints, bool withTls)
+    : ProcessNode(
+        $"{row.Scratch}/bin/raftqueue",
+        row.Folder,
+        id,
+        endpoints,
+        "\"AllowAnonymous\": true," + (withTls ? PeerCertificates.Setting(row.Scratch, id) : "")
+    )
 {
     /// <summary>The number of calls that were delayed since the delays were set.</summary>
     public int DelayedCalls => BitConverter.ToInt32(File.ReadAllBytes(ControlFile), 2 * sizeof(int));

@@ -3,14 +3,15 @@ using RaftQueue.Harness;
 namespace RaftQueue.Gray;
 
 /// <summary>Three RaftQueue nodes with an application in each language, and the clients that record the history.</summary>
-internal sealed class QueueTrial(Network network, RowResult result) : Trial(network, result)
+internal sealed class QueueTrial(Network network, RowResult result, bool withTls) : Trial(network, result)
 {
     private const string Programs = "tests/integration/conformance";
     private const int MaxFaultSeconds = 40;
 
     private readonly Verdict _verdict = new();
 
-    public override Cluster Cluster { get; } = new([.. Network.Nodes.Select(id => new QueueNode(result, id, network.Endpoints))]);
+    public override Cluster Cluster { get; } =
+        new([.. Network.Nodes.Select(id => new QueueNode(result, id, network.Endpoints, withTls))]);
 
     public override QueueNode Leader
     {

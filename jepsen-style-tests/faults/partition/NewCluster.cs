@@ -26,7 +26,13 @@ internal static class NewCluster
                 $"/run/netns/{options.Network}-{node}"
             ));
         string settings = $"\"AllowAnonymous\": true, \"Shards\": {options.Shards},";
-        return new Cluster(options.Program, options.Directory, [.. places], settings);
+        if (options.IsPlain)
+            return new Cluster(options.Program, options.Directory, [.. places], settings);
+        PeerCertificates.Issue(options.Program, options.Directory, places.Select(place => place.Host));
+        return new Cluster([.. Enumerable.Range(1, options.Nodes).Select(WithTls)]);
+
+        ProcessNode WithTls(int id) =>
+            new(options.Program, options.Directory, id, [.. places], settings + PeerCertificates.Setting(options.Directory, id));
     }
 
     /// <summary>

@@ -22,6 +22,9 @@ internal sealed class Options(ParseResult result)
     /// <summary>The number of shards. By default, processes have four. The Compose cluster always has one.</summary>
     public int Shards => result.GetValue<int?>("--shards") ?? (Compose.Length > 0 ? 1 : 4);
 
+    /// <summary>Whether processes connect to each other without TLS, as the Compose cluster always does.</summary>
+    public bool IsPlain { get; } = result.GetValue<bool>("--plain");
+
     public IReadOnlyList<FaultKind> Faults =>
         result.GetValue<string>("--faults") is { } names
             ? [.. names.Split(',').Select(KindOf).Distinct()]
@@ -62,7 +65,7 @@ internal sealed class Options(ParseResult result)
     /// <summary>Returns the command that replays these faults.</summary>
     public string CommandFor(Schedule schedule) =>
         $"jepsen-style-tests/faults/partition/run.sh{(Compose.Length > 0 ? " --compose" : "")} --nodes {Nodes} "
-        + $"--shards {Shards} --seed {Seed} --schedule \"{schedule}\"";
+        + $"--shards {Shards}{(IsPlain ? " --plain" : "")} --seed {Seed} --schedule \"{schedule}\"";
 
     /// <summary>Parses the command line.</summary>
     /// <exception cref="FormatException">The arguments are invalid.</exception>
@@ -73,6 +76,7 @@ internal sealed class Options(ParseResult result)
             new Option<int?>("--seconds"),
             new Option<int?>("--nodes").AcceptOnlyFromAmong("3", "5"),
             new Option<int?>("--shards").AcceptOnlyFromAmong("1", "4"),
+            new Option<bool>("--plain"),
             new Option<string>("--faults"),
             new Option<int?>("--seed"),
             new Option<string>("--schedule"),

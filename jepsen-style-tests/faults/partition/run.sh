@@ -6,7 +6,9 @@
 #
 #   jepsen-style-tests/faults/partition/run.sh [--seconds 60] [--nodes 3|5] [--faults cut,one-way,bridge,ring,kill,pause]
 #                                              [--seed N] [--schedule FAULTS] [--shrink 10] [--compose] [--report FILE]
-#                                              [--shards 4|1]
+#                                              [--shards 4|1] [--plain]
+#
+# The nodes connect to each other with TLS, unless --plain or --compose is given.
 #
 # FsCheck generates the faults from the seed. After a failure, the suite retries with fewer faults for up to --shrink minutes and
 # prints the shortest failing schedule as a command. --schedule injects exactly the given faults, once:

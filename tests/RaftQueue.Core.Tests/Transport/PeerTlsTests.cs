@@ -94,6 +94,19 @@ public sealed class PeerTlsTests : IDisposable
             Assert.Equal(sent.OrderBy(SenderOf), (await ReceiveAsync(node, sent.Length)).OrderBy(SenderOf), AreEqual);
     }
 
+    [Fact]
+    public async Task ACheckpointTransferOpens()
+    {
+        await using TestNode one = Node(1, Of(_authority));
+        await using TestNode two = Node(2, Of(_authority));
+        var source = new PageSource(pages: 1) { Info = RandomNumberGenerator.GetBytes(40_000) };
+        two.Network.TransferSource = source;
+        await ConnectAsync(one, two);
+        TransferOpening opening = await one.Network.Transfers.OpenAsync(two.Id, default, default, CancellationToken.None);
+        await using ITransferStream? stream = opening.Stream;
+        Assert.Equal(source.Info, stream?.Info.ToArray());
+    }
+
     [Theory]
     [InlineData("another authority's")]
     [InlineData("none")]

@@ -2,12 +2,16 @@
 # Compares the TypeScript client with BullMQ and the Python client with Celery, and prints one table.
 # README.md describes the rows. Fails if a job is not completed, or if a target is missed.
 #
-#   tests/benchmarks/clients/compare.sh [--earlier COMMIT] [--rabbitmq] [--quick | --seconds N] [--turns N] [--only REGEX]
+#   tests/benchmarks/clients/compare.sh [OPTION…]
 #
 #   --earlier COMMIT  also measures the server and the clients of this commit
+#   --setups LIST     measures these setups in turn, out of plain,tls,secure (default: plain)
+#   --no-peers        omits BullMQ and Celery
 #   --rabbitmq        also measures three RabbitMQ nodes in the rows with documents
 #   --quick           runs 100 jobs per row and contender, and does not check the targets
 #   --seconds N       sets the length of a run (default: 1)
+#   --checkpoints N   sets the length of a run with documents, in checkpoint intervals of 64 MiB (default: 4)
+#   --rounds N        sets the number of rounds (default: 3)
 #   --turns N         makes each round the median of N runs in turn, for a machine whose speed varies (default: 1)
 #   --only REGEX      runs only the rows whose title contains a match
 #
@@ -19,8 +23,8 @@ options=()
 while [ $# -gt 0 ]; do
   case "$1:${2:-}" in
     --earlier:?*) earlier="$2" && shift ;;
-    --only:?* | --seconds:?* | --turns:?*) options+=("$1" "$2") && shift ;;
-    --quick:* | --rabbitmq:*) options+=("$1") ;;
+    --only:?* | --seconds:?* | --turns:?* | --rounds:?* | --checkpoints:?* | --setups:?*) options+=("$1" "$2") && shift ;;
+    --quick:* | --rabbitmq:* | --no-peers:*) options+=("$1") ;;
     *) sed -n '2,/^earlier=/s/^# \{0,1\}//p' "$0" >&2 && exit 2 ;;
   esac
   shift
@@ -28,6 +32,7 @@ done
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/benchmarks/rabbitmq.sh
+unset RAFTQUEUE_TOKEN RAFTQUEUE_TOKEN_FILE RAFTQUEUE_CA
 here=tests/benchmarks/clients
 port="${RAFTQUEUE_BENCHMARK_PORT:-26450}"
 packages=(python=3.13 redis-server=8.8.0 celery=5.6.3 kombu=5.6.2 redis-py=7.4.0 aiohttp=3.14.3 httpx=0.28.1)
@@ -79,10 +84,6 @@ start_server() { # start_server NAME READY-TEXT COMMAND…: the driver delays th
   await 60 grep -qs "$2" "$scratch/$1.log" || abort "the server '$1' starts" "$scratch/$1.log"
 }
 
-start_nodes() { # start_nodes NAME PORT
-  start_server "$1" "nodes ready" "$scratch/$1/bin/raftqueue" dev --port "$2" --data "$scratch/$1/data"
-}
-
 start_redis() { # start_redis APPENDFSYNC PORT
   mkdir "$scratch/redis-$1"
   start_server "$1" "Ready to accept" "$cache/conda/bin/redis-server" --bind 127.0.0.1 --port "$2" --dir "$scratch/redis-$1" \
@@ -118,8 +119,6 @@ if [ -n "$earlier" ]; then
 fi
 publish "$scratch/current/bin"
 
-start_nodes current "$port"
-[ -z "$earlier" ] || start_nodes earlier $((port + 5))
 start_redis always $((port + 3))
 start_redis everysec $((port + 4))
 [[ " ${options[*]} " != *" --rabbitmq "* ]] || start_rabbitmq

@@ -6,14 +6,18 @@ import itertools
 import json
 import mmap
 import os
+import re
 import select
 import signal
+import ssl
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 import redis
 from python.workloads import payload_of
+from rows import SECURE
 
 PYTHON_PROGRAMS = Path(__file__).resolve().parent / "python"
 TIMEOUT_SECONDS = 120
@@ -39,10 +43,19 @@ class Disk:
         assert self._control[self.DELAYED_CALLS] > 0, "The server's syncs bypass slowsync.c."
 
 
-def processes_of(scratch, name):
-    """Returns the ids of a server's process and of its children."""
-    pid = (scratch / f"{name}.pid").read_text().strip()
-    return [pid, *subprocess.run(["pgrep", "-P", pid], capture_output=True, text=True, check=False).stdout.split()]
+def context_switches_of(pids):
+    """Returns the voluntary context switches of each thread, because Linux reports no total for a running process."""
+    switches = {}
+    for pid in pids:
+        for thread in Path(f"/proc/{pid}/task").iterdir():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # An idle pool thread has exited.
+                switches[thread] = int(re.search(r"\nvoluntary_ctxt_switches:\s*(\d+)", (thread / "status").read_text())[1])
+    return switches
+
+
+def cpu_seconds_of(pids):
+    fields = (Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2].split() for pid in pids)
+    return sum(int(each[11]) + int(each[12]) for each in fields) / os.sysconf("SC_CLK_TCK")
 
 
 def job_of(load, number):
@@ -57,19 +70,56 @@ def job_of(load, number):
 class Nodes:
     """The cluster, seen through its first node, which is kept a follower."""
 
-    def __init__(self, port, scratch, name):
-        self.disk = Disk(scratch / f"{name}.sync")
-        self.pids = processes_of(scratch, name)
-        self._port = port
-        self.url = f"http://127.0.0.1:{port}"
+    def __init__(self, port, directory, setup, processes):
+        self.disk = Disk(directory / "nodes.sync")
+        self.pids = [process.pid for process in processes]
+        self.url = f"{'https' if setup == SECURE else 'http'}://127.0.0.1:{port}"
+        self.client_environment = {}
+        self._headers = {"Content-Type": "application/json"}
+        authority = directory / "client/ca.crt"
+        if setup == SECURE:
+            tls = ssl.create_default_context(cafile=authority)
+            self._connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=TIMEOUT_SECONDS, context=tls)
+            self._headers["Authorization"] = f"Bearer {(directory / 'client/admin-token').read_text().strip()}"
+        else:
+            self._connection = http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT_SECONDS)
+        deadline = time.monotonic() + TIMEOUT_SECONDS
+        while not self._is_ready():
+            is_running = all(process.poll() is None for process in processes)
+            assert is_running and time.monotonic() < deadline, f"The nodes have not started. Their logs are in {directory}."
+            time.sleep(0.1)
+        if setup == SECURE:
+            token = self._call("POST", "/v1/tokens", {"name": "bench", "roles": ["enqueue", "work"], "queues": ["bench*"]})
+            self.client_environment = {
+                "RAFTQUEUE_TOKEN": token["token"],
+                "RAFTQUEUE_CA": authority,
+                "NODE_EXTRA_CA_CERTS": authority,
+            }
+
+    def _send(self, method, path, body=None):
+        with contextlib.closing(self._connection) as connection:
+            connection.request(method, path, body and json.dumps(body), self._headers)
+            response = connection.getresponse()
+            return response.status, response.read()
 
     def _call(self, method, path, body=None):
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self._port, timeout=TIMEOUT_SECONDS)) as connection:
-            connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"})
-            response = connection.getresponse()
-            content = response.read()
-        assert response.status < 400, f"{method} {path}: {content}"
+        status, content = self._send(method, path, body)
+        assert status < 400, f"{method} {path}: {content}"
         return json.loads(content) if content else None
+
+    def _is_ready(self):
+        try:
+            return self._send("GET", "/v1/queues")[0] == 200
+        except ConnectionRefusedError:
+            return False
+
+    @contextlib.contextmanager
+    def metered(self):
+        """Yields a dictionary that afterwards holds what the nodes have used together."""
+        usage, switches, cpu_seconds = {}, context_switches_of(self.pids), cpu_seconds_of(self.pids)
+        yield usage
+        usage["serverCpuSeconds"] = cpu_seconds_of(self.pids) - cpu_seconds
+        usage["switches"] = sum(count - switches.get(thread, 0) for thread, count in context_switches_of(self.pids).items())
 
     def _is_leader(self):
         return any(shard["leader"] == 1 for shard in self._call("GET", "/v1/cluster")["shards"])
@@ -101,7 +151,7 @@ class Redis:
 
     def __init__(self, port, scratch, name):
         self.disk = Disk(scratch / f"{name}.sync")
-        self.pids = processes_of(scratch, name)
+        self.pids = [int((scratch / f"{name}.pid").read_text())]
         self.port = port
 
     def prepare(self, load, count):
@@ -142,13 +192,16 @@ class Contender:
         command = {"workload": load.workload, "queue": queue, "count": count} | load.arguments
         if load.payload_bytes:
             command["server_pids"] = self._server.pids
-        with self._server.disk.delayed() if load.is_cloud else contextlib.nullcontext():
+        with (
+            self._server.disk.delayed() if load.is_cloud else contextlib.nullcontext(),
+            self._server.metered() if isinstance(self._server, Nodes) else contextlib.nullcontext({}) as usage,
+        ):
             print(json.dumps(command), file=self._process.stdin, flush=True)
             has_answered = select.select([self._process.stdout], [], [], TIMEOUT_SECONDS)[0]
             line = has_answered and self._process.stdout.readline()
             assert line, f"{self._command} has not completed {command}."
         self._server.conclude(load, count, queue)
-        return json.loads(line)
+        return usage | json.loads(line)
 
     def stop(self):
         """Kills the program together with the Celery worker that it may have started."""
@@ -160,12 +213,14 @@ class Contender:
 def clients(nodes, build):
     """Returns the contenders for the clients that compare.sh has built in this directory."""
     python = [sys.executable, "-B", PYTHON_PROGRAMS / "with_raftqueue.py", nodes.url]
-    return {
-        "TypeScript": Contender(nodes, ["node", build / "raftqueue.mjs", nodes.url]),
-        "Python threads": Contender(nodes, [*python, "threads"], PYTHONPATH=build / "python"),
-        "Python asyncio": Contender(nodes, [*python, "asyncio"], PYTHONPATH=build / "python"),
-        ".NET": Contender(nodes, ["dotnet", build / "dotnet/RaftQueue.Drain.dll", nodes.url]),
+    commands = {
+        "TypeScript": ["node", build / "raftqueue.mjs", nodes.url],
+        "Python threads": [*python, "threads"],
+        "Python asyncio": [*python, "asyncio"],
+        ".NET": ["dotnet", build / "dotnet/RaftQueue.Drain.dll", nodes.url],
     }
+    environment = nodes.client_environment | {"PYTHONPATH": build / "python"}
+    return {client: Contender(nodes, command, **environment) for client, command in commands.items()}
 
 
 def peers(server, scratch):

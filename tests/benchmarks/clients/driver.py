@@ -1,6 +1,7 @@
 """Measures the contenders in turn and prints the table. Use compare.sh, which builds the programs and starts the servers."""
 
 import argparse
+import contextlib
 import math
 import re
 import signal
@@ -11,13 +12,13 @@ from collections import defaultdict
 from pathlib import Path
 
 from contenders import Contender, Nodes, RabbitMq, Redis, clients, peers
-from rows import ALWAYS, BOTH, EARLIER, EVERYSEC, OURS, RABBITMQ, ROWS, TYPESCRIPT
+from rows import ALWAYS, BOTH, EARLIER, EVERYSEC, OURS, PLAIN, RABBITMQ, ROWS, SETUPS, TYPESCRIPT
+from setups import start_nodes
 
-ROUNDS = 3
 MIN_COUNT = 100
 LATENCY_SAMPLES_PER_SECOND = 60
 PACED_BYTES = 72_000_000  # A node starts a log segment and a checkpoint every 64 MiB.
-DOCUMENT_BYTES = 4 * 64 * 2**20  # A shorter run would leave out the cost of checkpoints.
+CHECKPOINT_BYTES = 64 * 2**20
 MAX_DOCUMENTS = 15_000
 
 
@@ -69,11 +70,11 @@ class Measurement:
             self.figures[unit].append(statistics.median(values))
         self._turns.clear()
 
-    def add_turn(self, seconds):
+    def add_turn(self, seconds, checkpoints):
         if self._load.workload == "paced":
             count = PACED_BYTES // self._load.payload_bytes
         elif self._load.payload_bytes:
-            count = min(MAX_DOCUMENTS, DOCUMENT_BYTES // self._load.payload_bytes)
+            count = min(MAX_DOCUMENTS, checkpoints * CHECKPOINT_BYTES // self._load.payload_bytes)
         elif self._load.workload == "latency":
             count = round(LATENCY_SAMPLES_PER_SECOND * seconds)
         else:
@@ -89,55 +90,69 @@ class Measurement:
             self._turns["p99 ms"].append(1000 * statistics.quantiles(result["latencies"], n=100)[-1])
         if self._load.is_latency:
             self._turns["median ms"].append(1000 * statistics.median(result["latencies"]))
-        else:
-            self._turns["jobs/s"].append(self._rate)
+            return
+        self._turns["jobs/s"].append(self._rate)
         if "cpuSeconds" in result:
             self._turns["client CPU, µs/job"].append(1e6 * result["cpuSeconds"] / count)
         if "serverCpuSeconds" in result:
             self._turns["servers' CPU, µs/job"].append(1e6 * result["serverCpuSeconds"] / count)
+        if "switches" in result:
+            self._turns["nodes' context switches/job"].append(result["switches"] / count)
 
 
 def measure(row, columns, measurements, options):
-    """Returns the row's figures by column. A peer's figures for the same load are reused, unless a target depends on them."""
-    cells, pending = {}, []
-    for column, contenders in columns.items():
+    """Returns the row's figures by setup and column. A peer's figures are reused, unless a target depends on them."""
+    cells, pending = {setup: {} for setup in options.setups}, []
+    for (column, setup), contenders in columns.items():
         if column not in (OURS, EARLIER, *row.peers):
             continue
         load = row.load.for_peer() if column in BOTH else row.load
-        measurement = measurements.setdefault((load, column), Measurement(load, contenders[load.client]))
-        if not measurement.figures or column in row.targets(options.earlier):
+        measurement = measurements.setdefault((load, column, setup), Measurement(load, contenders[load.client]))
+        if not measurement.figures or column in row.targets(options.earlier, PLAIN):
             measurement.figures.clear()
             pending.append(measurement)
-        cells[column] = measurement.figures
+        for each in [setup] if setup else options.setups:
+            cells[each][column] = measurement.figures
     if options.quick:
         for measurement in pending:
             measurement.add_quick_round()
     else:
-        for _ in range(ROUNDS):
+        for _ in range(options.rounds):
             for measurement in pending * options.turns:
-                measurement.add_turn(options.seconds if row.is_checked else options.seconds / 2)
+                measurement.add_turn(options.seconds if row.is_checked else options.seconds / 2, options.checkpoints)
             for measurement in pending:
                 measurement.end_round()
     return cells
 
 
-def ratios(cells, column, unit):
-    return [ours / theirs if theirs else math.inf for ours, theirs in zip(cells[OURS][unit], cells[column][unit], strict=True)]
+def divide(ours, theirs):
+    return ours / theirs if theirs else math.inf
 
 
-def format_cell(cells, column, unit):
-    if column not in cells:
+def ratios(ours, theirs):
+    return [divide(*pair) for pair in zip(ours, theirs, strict=True)]
+
+
+def format_ratios(ours, theirs):
+    rounds = ", ".join(f"{ratio:.2f}" for ratio in ratios(ours, theirs))
+    return f"({divide(statistics.median(ours), statistics.median(theirs)):.2f}: {rounds})"
+
+
+def format_cell(cells, first_cells, column, unit):
+    """`first_cells` are those of the first setup."""
+    if unit not in cells.get(column, ()):
         return ""
     median = statistics.median(cells[column][unit])
-    figure = f"{median:,.0f}" if median >= 100 else f"{median:.1f}"
-    return figure if column == OURS else f"{figure} ({', '.join(f'{ratio:.2f}' for ratio in ratios(cells, column, unit))})"
+    figure = f"{median:,.0f}" if median >= 100 else f"{median:.{1 if median >= 1 else 2}f}"
+    reference = first_cells[OURS] if column == OURS else cells[column]
+    return figure if reference is cells[OURS] else f"{figure} {format_ratios(cells[OURS][unit], reference[unit])}"
 
 
 def check(row, cells, column, target):
     """Returns whether the target is met, and the text for the table."""
     unit = next(iter(cells[OURS]))
     if row.in_every_round and column == ALWAYS:
-        ratio = min(ratios(cells, column, unit))
+        ratio = min(ratios(cells[OURS][unit], cells[column][unit]))
     else:
         ratio = statistics.median(cells[OURS][unit]) / statistics.median(cells[column][unit])
     is_met, sign = (ratio <= target, "≤") if row.load.is_latency else (ratio >= target, "≥")
@@ -152,19 +167,43 @@ def print_line(*cells):
 def run_table(rows, columns, options):
     """Prints each row as it completes, and returns the missed targets."""
     print("\nThe peer is BullMQ for TypeScript and Celery for Python, on Redis with the given `appendfsync`.")
-    print("Figures are medians. In parentheses is RaftQueue's figure divided by that column's, for each round.\n")
-    print_line("Workload", "Unit", *(options.earlier if column == EARLIER else column for column in columns), "Targets")
-    print_line(*["---"] * (len(columns) + 3))
+    print("Figures are medians. In parentheses is RaftQueue's figure divided by that column's: for the medians, then by round.")
+    print("In RaftQueue's own column, it is divided by the figure of the first setup.\n")
+    names = list(dict.fromkeys(column for column, _ in columns))
+    print_line("Workload", "Setup", "Unit", *(options.earlier if name == EARLIER else name for name in names), "Targets")
+    print_line(*["---"] * (len(names) + 4))
     measurements, missed = {}, []
     for row in rows:
-        cells = measure(row, columns, measurements, options)
-        targets = {} if options.quick else row.targets(options.earlier)
-        verdicts = [check(row, cells, column, target) for column, target in targets.items()]
-        missed += [f"{row.load.title}: {text}" for is_met, text in verdicts if not is_met]
-        for index, unit in enumerate(cells[OURS]):
-            summary = "; ".join(text for _, text in verdicts) if index == 0 else ""
-            print_line(row.load.title, unit, *(format_cell(cells, column, unit) for column in columns), summary)
+        by_setup = measure(row, columns, measurements, options)
+        for setup, cells in by_setup.items():
+            targets = {} if options.quick else row.targets(options.earlier, setup)
+            verdicts = [check(row, cells, column, target) for column, target in targets.items() if column in names]
+            missed += [f"{row.load.title}, {setup}: {text}" for is_met, text in verdicts if not is_met]
+            for index, unit in enumerate(cells[OURS]):
+                figures = [format_cell(cells, by_setup[options.setups[0]], name, unit) for name in names]
+                print_line(row.load.title, setup, unit, *figures, "; ".join(text for _, text in verdicts) if index == 0 else "")
     return missed
+
+
+def start_columns(options, cleanup):
+    """Returns the contenders by column and setup. A peer's setup is None."""
+    scratch, port, columns = options.scratch, options.port, {}
+    builds = [(OURS, scratch / "current", port)]
+    if options.earlier:
+        builds.append((EARLIER, scratch / "earlier", port + 5))
+    for index, setup in enumerate(options.setups):
+        for column, build, first_port in builds:
+            processes = start_nodes(scratch, build, setup, first_port + index, cleanup)
+            columns[column, setup] = clients(Nodes(first_port + index, build / setup, setup, processes), build)
+    if not options.no_peers:
+        columns[ALWAYS, None] = peers(Redis(port + 3, scratch, "always"), scratch)
+        columns[EVERYSEC, None] = peers(Redis(port + 4, scratch, "everysec"), scratch)
+    if options.rabbitmq:
+        columns[RABBITMQ, None] = {TYPESCRIPT: Contender(RabbitMq(scratch), ["node", scratch / "peers/rabbitmq.mjs", port + 10])}
+    for contenders in columns.values():
+        for contender in contenders.values():
+            cleanup.callback(contender.stop)
+    return columns
 
 
 def main():
@@ -173,6 +212,10 @@ def main():
     parser.add_argument("--port", type=int, required=True)
     parser.add_argument("--earlier")
     parser.add_argument("--rabbitmq", action="store_true")
+    parser.add_argument("--no-peers", action="store_true")
+    parser.add_argument("--setups", type=lambda text: text.split(","), default=[PLAIN])
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--checkpoints", type=int, default=4)
     parser.add_argument("--only", default="")
     parser.add_argument("--turns", type=int, default=1)
     length = parser.add_mutually_exclusive_group()
@@ -187,25 +230,17 @@ def main():
         parser.error(f"no row has a title that matches {options.only!r}")
     if options.seconds < 0.1:
         parser.error("--seconds must be at least 0.1")
-    if options.turns < 1 or (options.quick and options.turns > 1):
-        parser.error("--turns must be at least 1, and cannot be combined with --quick")
+    for name in "rounds", "turns", "checkpoints":
+        if getattr(options, name) < 1 or (options.quick and getattr(options, name) != parser.get_default(name)):
+            parser.error(f"--{name} must be at least 1, and cannot be combined with --quick")
+    if len(set(options.setups) & set(SETUPS)) < len(options.setups):
+        parser.error(f"--setups must list one or more of {','.join(SETUPS)}, each at most once")
 
-    scratch, port = options.scratch, options.port
-    columns = {OURS: clients(Nodes(port, scratch, "current"), scratch / "current")}
-    if options.earlier:
-        columns[EARLIER] = clients(Nodes(port + 5, scratch, "earlier"), scratch / "earlier")
-    columns[ALWAYS] = peers(Redis(port + 3, scratch, "always"), scratch)
-    columns[EVERYSEC] = peers(Redis(port + 4, scratch, "everysec"), scratch)
-    if options.rabbitmq:
-        columns[RABBITMQ] = {TYPESCRIPT: Contender(RabbitMq(scratch), ["node", scratch / "peers/rabbitmq.mjs", port + 10])}
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    started_at = time.monotonic()
-    try:
+    with contextlib.ExitStack() as cleanup:
+        columns = start_columns(options, cleanup)
+        started_at = time.monotonic()
         missed = run_table(rows, columns, options)
-    finally:
-        for contenders in columns.values():
-            for contender in contenders.values():
-                contender.stop()
     print(f"\nThe measurements took {time.monotonic() - started_at:.0f} s.", *missed, sep="\n")
     return 1 if missed else 0
 

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 OURS, EARLIER, ALWAYS, EVERYSEC = "RaftQueue", "Earlier", "Peer, `always`", "Peer, `everysec`"
 TYPESCRIPT, THREADS, ASYNCIO, DOTNET = "TypeScript", "Python threads", "Python asyncio", ".NET"
 RABBITMQ = "RabbitMQ"
+SETUPS = PLAIN, TLS, SECURE = "plain", "tls", "secure"
 BOTH = (ALWAYS, EVERYSEC)
 DURABLE = (ALWAYS, RABBITMQ)
 
@@ -71,9 +72,9 @@ class Row:
     baseline_target: float | None = None
     is_checked: bool = True
 
-    def targets(self, earlier_commit):
-        """Returns the targets by column."""
-        targets = {ALWAYS: self.peer_target} if self.peer_target else {}
+    def targets(self, earlier_commit, setup):
+        """Returns the targets by column. The peers have no TLS, so their targets apply only to the plain setup."""
+        targets = {ALWAYS: self.peer_target} if self.peer_target and setup == PLAIN else {}
         if earlier_commit and self.is_checked:
             targets[EARLIER] = 1 / 0.9 if self.load.is_latency else 0.9
             if self.baseline_target and earlier_commit.startswith(BASELINE_COMMIT):
@@ -101,7 +102,9 @@ ROWS = [
     Row(Load(THREADS, "enqueue"), BOTH),
     Row(Load(THREADS, "latency", 10), BOTH),
     Row(Load(ASYNCIO, "drain", 10), peers=()),
+    Row(Load(ASYNCIO, "enqueue"), peers=()),
     Row(Load(DOTNET, "drain", 10), peers=()),
+    Row(Load(DOTNET, "enqueue"), peers=()),
     Row(Load(DOTNET, "drain", 10, has_timeout=True), peers=(), is_checked=False),
     Row(Load(DOTNET, "drain", 1, has_timeout=True), peers=(), is_checked=False),
     Row(Load(DOTNET, "drain", 10, groups=1000), peers=(), is_checked=False),

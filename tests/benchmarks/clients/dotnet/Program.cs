@@ -1,20 +1,45 @@
-// Drains backlogs with the .NET worker. ../README.md describes the commands. Usage: RaftQueue.Drain URL
+// Runs the workloads with the .NET client. ../README.md describes the commands. Usage: RaftQueue.Drain URL
 using System.Diagnostics;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using RaftQueue.Client;
 using RaftQueue.Client.Workers;
 
-using var client = new RaftQueueClient(new Uri(args[0]));
+using var client = new RaftQueueClient(
+    new RaftQueueClientOptions
+    {
+        Servers = [new Uri(args[0])],
+        Token = Environment.GetEnvironmentVariable("RAFTQUEUE_TOKEN"),
+        CertificateAuthorities = Environment.GetEnvironmentVariable("RAFTQUEUE_CA") is { } file
+            ? [X509CertificateLoader.LoadCertificateFromFile(file)]
+            : null,
+    }
+);
 while (await Console.In.ReadLineAsync() is { } line)
 {
     using var command = JsonDocument.Parse(line);
-    TimeSpan elapsed = await DrainAsync(
-        command.RootElement.GetProperty("queue").GetString()!,
-        command.RootElement.GetProperty("count").GetInt32(),
-        command.RootElement.GetProperty("concurrency").GetInt32(),
-        command.RootElement.TryGetProperty("handler_ms", out JsonElement handlerMs) ? handlerMs.GetInt32() : 0
-    );
-    Console.WriteLine(JsonSerializer.Serialize(new { seconds = elapsed.TotalSeconds }));
+    TimeSpan cpuBefore = Environment.CpuUsage.TotalTime;
+    TimeSpan elapsed = await RunAsync(command.RootElement);
+    TimeSpan cpu = Environment.CpuUsage.TotalTime - cpuBefore;
+    Console.WriteLine(JsonSerializer.Serialize(new { seconds = elapsed.TotalSeconds, cpuSeconds = cpu.TotalSeconds }));
+}
+
+Task<TimeSpan> RunAsync(JsonElement command)
+{
+    (string queue, int count) = (command.GetProperty("queue").GetString()!, command.GetProperty("count").GetInt32());
+    if (command.GetProperty("workload").ValueEquals("enqueue"))
+        return EnqueueAsync(queue, count);
+    int handlerMs = command.TryGetProperty("handler_ms", out JsonElement value) ? value.GetInt32() : 0;
+    return DrainAsync(queue, count, command.GetProperty("concurrency").GetInt32(), handlerMs);
+}
+
+async Task<TimeSpan> EnqueueAsync(string queue, int count)
+{
+    string text = new('x', 100);
+    long startedAt = Stopwatch.GetTimestamp();
+    for (int number = 0; number < count; number++)
+        await client.EnqueueAsync(queue, new NewJob { Type = "bench", Payload = JsonText.From(new { number, text }) });
+    return Stopwatch.GetElapsedTime(startedAt);
 }
 
 async Task<TimeSpan> DrainAsync(string queue, int count, int concurrency, int handlerMs)

@@ -34,9 +34,14 @@ const cpuSecondsOf = (pids) =>
     .flatMap((pid) => readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1].split(" ").slice(11, 15))
     .reduce((sum, ticks) => sum + ticks / 100, 0);
 
+function ownCpuSeconds() {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1e6;
+}
+
 async function drain(system, { queue, count, concurrency, limit, workers = 1, handler_ms: handlerMs }) {
   await system.fill?.(queue, count, limit);
-  const seen = new Set();
+  const [seen, cpuBefore] = [new Set(), ownCpuSeconds()];
   let startedAt, stops;
   await new Promise((resolve) => {
     const end = (number) => {
@@ -50,18 +55,17 @@ async function drain(system, { queue, count, concurrency, limit, workers = 1, ha
     stops = Array.from({ length: workers }, (_, index) => system.work(queue, concurrency, handle, index));
   });
   const confirmedAt = Math.max(...(await Promise.all(stops.map((stop) => stop(count)))));
-  return { seconds: (confirmedAt - startedAt) / 1000 };
+  return { seconds: (confirmedAt - startedAt) / 1000, cpuSeconds: ownCpuSeconds() - cpuBefore };
 }
 
 async function enqueue(system, { queue, count, concurrency = 1, payload_bytes: payloadBytes }) {
-  const [startedAt, before] = [performance.now(), process.cpuUsage()];
+  const [startedAt, cpuBefore] = [performance.now(), ownCpuSeconds()];
   let number = 0;
   const call = async () => {
     while (number < count) await system.enqueue(queue, payloadOf(number++, payloadBytes));
   };
   await Promise.all(Array.from({ length: concurrency }, call));
-  const { user, system: kernel } = process.cpuUsage(before);
-  return { seconds: (performance.now() - startedAt) / 1000, cpuSeconds: (user + kernel) / 1e6 };
+  return { seconds: (performance.now() - startedAt) / 1000, cpuSeconds: ownCpuSeconds() - cpuBefore };
 }
 
 async function latency(system, { queue, count, concurrency }) {

@@ -1,5 +1,6 @@
 """Usage: with_raftqueue.py URL threads|asyncio"""
 
+import asyncio
 import logging
 import sys
 import threading
@@ -24,7 +25,7 @@ def worker_for(queue, concurrency, handle):
 
 def drain(queue, count, concurrency, handler_ms=0):
     assert STYLE == "threads" or not handler_ms, "The handler would block the event loop."
-    starts = []
+    starts, cpu_before = [], time.process_time()
 
     def handle(job):
         starts.append((time.monotonic(), job.payload["number"]))
@@ -35,12 +36,22 @@ def drain(queue, count, concurrency, handler_ms=0):
 
     worker = worker_for(queue, concurrency, handle)
     worker.run()
-    seconds = time.monotonic() - starts[0][0]
+    result = {"seconds": time.monotonic() - starts[0][0], "cpuSeconds": time.process_time() - cpu_before}
     assert sorted(number for _, number in starts) == list(range(count)), "Not every job ran exactly once."
-    return {"seconds": seconds}
+    return result
+
+
+async def enqueue_async(queue, count):
+    async with raftqueue.AsyncClient(servers=URL) as async_client:
+        started_at, cpu_before = time.monotonic(), time.process_time()
+        for number in range(count):
+            await async_client.enqueue(queue, payload_of(number), type="bench")
+        return {"seconds": time.monotonic() - started_at, "cpuSeconds": time.process_time() - cpu_before}
 
 
 def enqueue(queue, count):
+    if STYLE == "asyncio":
+        return asyncio.run(enqueue_async(queue, count))
     return time_enqueues(count, lambda payload: client.enqueue(queue, payload, type="bench"))
 
 

@@ -1,4 +1,4 @@
-"""Measures the contenders in turn and prints the table. Use compare.sh, which builds the programs and starts the servers."""
+"""Measures the contenders in turn and prints the table. Use compare.sh, which builds the programs and starts the peers."""
 
 import argparse
 import contextlib

@@ -4,7 +4,8 @@ const BUILT_INS = /^(Map|Set|WeakMap|WeakSet|Error|DOMException|RegExp|Promise|S
 const USES_PRIVATE_FIELD = /\bthis\.#[\w$]+(?![\w$(])/;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const MAX_PLAIN_DEPTH = 64;
-const MAY_HAVE_LONG_INTEGER = /[:,[\s-]\d{16}/;
+// An integer below 9e15 is exact. It must not match, because every lease has a fence of 16 digits.
+const MAY_HAVE_LONG_INTEGER = /[:,[\s-](?:9|\d\d)\d{15}/;
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** Copies a value as JSON would. Throws a `TypeError` with the member's path, which begins with `name`, if data would be lost. */

@@ -151,3 +151,13 @@ test("an integer from another language keeps its digits", async (t) => {
     assert.equal(payload[4], text);
   }
 });
+
+test("a safe integer of 16 digits, such as a fence, does not cause a second pass over the response", async (t) => {
+  const markers = t.mock.method(crypto, "randomUUID");
+  const read = (payload) =>
+    new RaftQueue({ servers: [server], fetch: async () => new Response(`{"payload":${payload}}`) }).getJob("a");
+  assert.equal((await read("8999999999999999")).payload, 8999999999999999);
+  assert.equal(markers.mock.callCount(), 0);
+  for (const large of [2n ** 53n + 1n, -(2n ** 53n) - 1n, 10n ** 16n + 1n]) assert.equal((await read(large)).payload, large);
+  assert.equal(markers.mock.callCount(), 3);
+});

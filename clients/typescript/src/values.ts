@@ -23,7 +23,8 @@ function isPlainData(value: any, depth: number): boolean {
   if (typeof value === "string") return isWellFormed(value);
   if (typeof value === "number") return Number.isFinite(value);
   if (typeof value === "boolean" || value === null || value === undefined) return true;
-  if (typeof value !== "object" || depth === 0 || value.toJSON !== undefined) return false;
+  if (typeof value !== "object" || depth === 0) return false;
+  if (value.toJSON !== undefined) return isValidDate(value);
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i++) if (!isPlainData(value[i], depth - 1)) return false;
     return true;
@@ -31,6 +32,12 @@ function isPlainData(value: any, depth: number): boolean {
   if (Object.getPrototypeOf(value) !== Object.prototype) return false;
   for (const name in value) if (!isWellFormed(name) || !isPlainData(value[name], depth - 1)) return false;
   return true;
+}
+
+/** A date that overrides its conversion could produce any value. */
+function isValidDate(value: object): boolean {
+  const { toJSON, toISOString } = Date.prototype;
+  return value instanceof Date && value.toJSON === toJSON && value.toISOString === toISOString && Number.isFinite(+value);
 }
 
 function isWellFormed(text: string & { isWellFormed?(): boolean }): boolean {

@@ -33,6 +33,7 @@ const LOSSY = [
   ...[new Map([[1, 2]]), runInNewContext("new Set([1])"), new Uint8Array(1), new ArrayBuffer(1), new Blob(["a"])],
   ...[new URLSearchParams("a=1"), Object.assign(new Error("a"), { code: 1 }), new Money(), new (class extends Money {})()],
   ...[Object.assign(Object.create({ a: 1 }), { b: 2 }), { toJSON: () => NaN }],
+  ...["toJSON", "toISOString"].map((method) => Object.assign(new Date(0), { [method]: () => NaN })),
 ];
 
 /** Applies the documented conversions, none of which loses data. */

@@ -123,7 +123,7 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
         for path, fields in {
             "LeaseRequest": "queues maxJobs leaseMs waitMs worker pullAheadMs prefetch finish",
             "LeaseResult": "jobs results retryAfterMs",
-            "LeasedJob.lease": "token fence expiresAt remainingMs",
+            "LeasedJob.lease": "token fence expiresAt remainingMs timeoutMs",
             "Ack": "token result logs then",
             "Nack": "token error delayMs dead logs then thenOnlyIfDead resumeState resumeSequence progressed",
             "Extends.extends": "token leaseMs progress logs resumeState resumeSequence progressed",

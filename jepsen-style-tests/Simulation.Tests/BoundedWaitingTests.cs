@@ -16,6 +16,7 @@ public sealed class BoundedWaitingTests
     [InlineData(115000668462966)] // A reserved permit that was lent while the job's other permit was being fetched.
     [InlineData(227209019029169)] // A backlog of a higher priority that reserves and uses every permit of a slow rate.
     [InlineData(218596504827325)] // A queue whose last offer was made under the previous leader.
+    [InlineData(128402855879035)] // A backlog of a higher priority that uses all of its queue's turns.
     public void NoJobStarves(ulong replay) => Assert.Null(WaitingProperty.FindFailure(replay));
 
     [Fact]
@@ -50,6 +51,26 @@ public sealed class BoundedWaitingTests
                 int kind = i % startsPerUse == 0 ? 1 : 2;
                 checker.Start(kind, worker, new HashSet<int>(), nowMs: i * 3_000);
                 checker.Finish(kind);
+            }
+        });
+        Assert.Equal(isAllowed ? null : typeof(PropertyViolatedException), violation?.GetType());
+    }
+
+    [Theory]
+    [InlineData(0, 9, true)]
+    [InlineData(0, 0, false)]
+    [InlineData(1, 9, false)]
+    public void AJobWithTwoLimitsYieldsOnlyToAHigherPriorityInItsQueue(int queue, int priority, bool isAllowed)
+    {
+        var worker = new WaitingCase.Worker([], Slots: 1, WaitMs: 0, PauseMs: 0, CarriesAcks: false);
+        WaitingCase.JobKind[] jobs = [new(0, 0, [0, 1]), new(1, 0, [0]), new(1, 0, [1]), new(queue, priority, [1])];
+        var checker = new WaitingChecker(new(1, 1, 3_000, [new(1, null), new(1, null)], jobs, [worker], HasGroups: false));
+        Exception? violation = Record.Exception(() =>
+        {
+            for (int i = 0; i < 40; i++)
+            {
+                checker.Start(1 + (i % 3), worker, new HashSet<int> { 0 }, nowMs: i * 3_000);
+                checker.Finish(1 + (i % 3));
             }
         });
         Assert.Equal(isAllowed ? null : typeof(PropertyViolatedException), violation?.GetType());

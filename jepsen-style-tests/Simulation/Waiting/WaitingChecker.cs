@@ -41,7 +41,7 @@ internal sealed class WaitingChecker(WaitingCase waiting)
 
         Reset(_inOrder, key => key.Kind == kind || UsesReservedPermit(started, waiting.Kinds[key.Kind]));
         Reset(_inTurns, key => key.Queue == started.Queue && started.Limits.Contains(key.Limit));
-        Reset(_byFewerLimits, _ => started.Limits.Length > 1);
+        Reset(_byFewerLimits, key => started.Limits.Length > 1 || Outranks(started, waiting.Kinds[key.Kind], key.Limit));
         _sequences[kind] += waiting.Kinds.Length;
         _positions[kind] = waiting.HasGroups ? _lastTurn++ : _sequences[kind];
         foreach (int limit in started.Limits)
@@ -98,6 +98,10 @@ internal sealed class WaitingChecker(WaitingCase waiting)
         int passes = job.Limits.Min(limit => _byFewerLimits.GetValueOrDefault((kind, limit)).Count);
         Require.That(passes <= MaxPasses, $"P7: {job} waited while younger jobs used each of their limits {passes} times");
     }
+
+    /// <summary>The job's queue has had its turn at a scarce permit, which it owes to its highest priority.</summary>
+    private bool Outranks(WaitingCase.JobKind started, WaitingCase.JobKind job, int limit) =>
+        started.Queue == job.Queue && started.Priority > job.Priority && started.Limits.Contains(limit) && IsContended(limit);
 
     /// <summary>
     /// A permit that waits for the other permits of a job of a higher priority is not free. Workers learn that only when the job

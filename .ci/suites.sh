@@ -58,7 +58,7 @@ suite examples    both     $integration/examples/run.sh      clients "${client[@
 suite frameworks  program  $integration/frameworks/run.sh    src/RaftQueue.{Sqs,Faktory,JobService,Runtime/Leases}
 suite guides      program  $integration/guides/run.sh        "${node[@]}" docs/README.md docs/guides docs/reference
 suite import      program  $integration/import/run.sh        src/RaftQueue.{Import,Client} src/RaftQueue/Commands/Import* \
-                                                             docs/guides/migrating-*
+                                                             docs/guides/migration
 suite outbox      program  $integration/outbox/run.sh        src/RaftQueue.{Outbox*,Testing} src/RaftQueue/{,Commands/}Relay* \
                                                              "${client[@]}" src/RaftQueue.Kafka samples/kafka docs/use-cases.md
 suite prometheus  program  $integration/prometheus/run.sh    cluster-config/{prometheus,grafana} \

@@ -98,7 +98,8 @@ grep -v '^==' "$output" >"$scratch/all"
 
 check "a change to the state machine runs only the suites of the node" selects src/RaftQueue.Jobs/Job.cs \
   "format lint tests long-tests mutants simulation failover partition upgrade" "dashboard import outbox compose kubernetes memory"
-check "a change to a document runs no fault suite" selects docs/glossary.md "format lint tests" "simulation partition guides"
+check "a change to a document runs no fault suite" selects docs/internals/formats.md \
+  "format lint tests" "simulation partition guides"
 check "a change to a suite runs that suite" selects tests/integration/outbox/Order.cs outbox "import partition"
 check "the changes of all commits count" selects "clients/python/a.py cluster-config/helm/a.yaml" "python kubernetes" typescript
 check "uncommitted and untracked files count" counts_uncommitted_files

@@ -8,7 +8,7 @@
     - href: guides/dashboard-in-app.md
     - href: use-cases.md
     - href: ../samples/README.md
-    - href: guides/comparison.md
+    - href: guides/migration/comparison.md
 - name: Write workers
   items:
     - href: guides/csharp.md
@@ -74,12 +74,12 @@
     - href: operations/bulk-operations.md
 - name: Migrate to RaftQueue
   items:
-    - href: guides/migrating-from-hangfire.md
-    - href: guides/migrating-from-sidekiq.md
-    - href: guides/migrating-from-faktory.md
-    - href: guides/migrating-from-sqs.md
-    - href: guides/celery.md
-    - href: guides/importing-from-redis.md
+    - href: guides/migration/hangfire.md
+    - href: guides/migration/sidekiq.md
+    - href: guides/migration/faktory.md
+    - href: guides/migration/sqs.md
+    - href: guides/migration/celery.md
+    - href: guides/migration/importing-from-redis.md
 - name: Deploy a cluster
   items:
     - href: operations/production.md
@@ -120,7 +120,7 @@
         - href: http-api/cluster.md
         - href: http-api/monitoring.md
         - href: http-api/schemas.md
-    - href: workers.md
+    - href: reference/workers.md
     - href: reference/csharp.md
     - href: reference/python.md
     - href: reference/typescript.md
@@ -136,26 +136,26 @@
     - href: reference/workflows.md
     - href: reference/long-jobs.md
     - href: reference/job-search.md
-    - href: values.md
+    - href: reference/values.md
     - href: operations/configuration.md
-    - href: consistency.md
-    - href: shards.md
-    - href: timeouts.md
-    - href: compatibility.md
+    - href: reference/consistency.md
+    - href: reference/shards.md
+    - href: reference/timeouts.md
+    - href: reference/compatibility.md
     - href: benchmarks.md
-    - href: glossary.md
+    - href: reference/glossary.md
     - href: ../CHANGELOG.md
 - name: Contribute
   items:
     - href: ../CONTRIBUTING.md
     - href: ../SECURITY.md
     - href: ../src/README.md
-    - href: architecture.md
-    - href: development.md
-    - href: releasing.md
-    - href: publishing.md
-    - href: formats.md
-    - href: command-costs.md
+    - href: internals/architecture.md
+    - href: internals/development.md
+    - href: internals/releasing.md
+    - href: internals/publishing.md
+    - href: internals/formats.md
+    - href: internals/command-costs.md
     - href: decisions/README.md
       items:
         - href: decisions/0001-own-consensus-core.md

@@ -20,7 +20,7 @@ public sealed class ExemptionTests
     [Fact]
     public void EveryRowQuotesTheGuarantees()
     {
-        string guarantees = Read("docs/consistency.md") + Read("docs/shards.md");
+        string guarantees = Read("docs/reference/consistency.md") + Read("docs/reference/shards.md");
         IEnumerable<string> cells = Page.Where(line => line.StartsWith('|')).Select(row => row.Split('|')[^2].Trim());
         foreach (string cell in cells.Where(cell => cell is not ("Guarantee" or "---")))
         {

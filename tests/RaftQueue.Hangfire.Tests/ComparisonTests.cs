@@ -38,7 +38,7 @@ public sealed class ComparisonTests(ComparisonTests.Outcomes outcomes) : IClassF
         var directory = new DirectoryInfo(AppContext.BaseDirectory);
         while (!File.Exists(Path.Combine(directory.FullName, "RaftQueue.sln")))
             directory = directory.Parent!;
-        string guide = File.ReadAllText(Path.Combine(directory.FullName, "docs/guides/migrating-from-hangfire.md"));
+        string guide = File.ReadAllText(Path.Combine(directory.FullName, "docs/guides/migration/hangfire.md"));
         Assert.All(Scenarios.Where(scenario => scenario.OnHangfire != scenario.OnRaftQueue), scenario =>
             Assert.Contains($"\n| {scenario.Name} |", guide, StringComparison.Ordinal)
         );

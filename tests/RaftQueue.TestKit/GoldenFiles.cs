@@ -36,12 +36,12 @@ public sealed record GoldenFiles(byte Version)
             ? $"""
                 Cluster version {Version} is frozen: released nodes compute these bytes, so they must not change.
                 Keep the old behavior for it, and put the new behavior behind `ClusterVersion >= {OpenVersion}`.{AddingAdvice}
-                Then run `make golden VERSION={OpenVersion}`. See "Changing what is stored" in docs/development.md.
+                Then run `make golden VERSION={OpenVersion}`. See "Changing what is stored" in docs/internals/development.md.
                 """
             : $"""
                 Cluster version {Version} is still open. If the change is intended, keep the behavior of any earlier version,
                 make the golden workload use it, and run `make golden VERSION={Version}`.
-                See "Changing what is stored" in docs/development.md.
+                See "Changing what is stored" in docs/internals/development.md.
                 """;
 
     private static string AddingAdvice =>

@@ -1,4 +1,4 @@
-// Converts the application's values to and from JSON without losing data. docs/values.md lists the rules.
+// Converts the application's values to and from JSON without losing data. docs/reference/values.md lists the rules.
 
 const BUILT_INS = /^(Map|Set|WeakMap|WeakSet|Error|DOMException|RegExp|Promise|String)$/;
 const USES_PRIVATE_FIELD = /\bthis\.#[\w$]+(?![\w$(])/;

@@ -3,7 +3,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>Tests the reference model's backoff against the API documentation and docs/formats.md.</summary>
+/// <summary>Tests the reference model's backoff against the API documentation and docs/internals/formats.md.</summary>
 public sealed class ModelBackOffTests
 {
     [Theory]
@@ -34,7 +34,7 @@ public sealed class ModelBackOffTests
         Assert.Equal((1_000, 1_200), (delays.Min(), delays.Max()));
         Assert.Equal((1_000, 1_200), (ModelBackOff.MinMs(policy, 1), ModelBackOff.MaxMs(policy, 1)));
         Assert.InRange(delays.Average(), 1_095, 1_105);
-        // This is the example in docs/formats.md.
+        // This is the example in docs/internals/formats.md.
         Assert.Equal(ExampleMs, ModelBackOff.DelayMs(ModelBackOff.BuiltIn, 1, 1));
     }
 

@@ -5,8 +5,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Simulation.Tests;
 
 /// <summary>
-/// Tests the guarantees and limits of the quorum-memory durability mode (docs/consistency.md). <c>CorruptionBudget</c>, which
-/// decides whether a fault may be injected, must reject exactly the power losses that those guarantees do not cover.
+/// Tests the guarantees and limits of the quorum-memory durability mode (docs/reference/consistency.md). <c>CorruptionBudget</c>,
+/// which decides whether a fault may be injected, must reject exactly the power losses that those guarantees do not cover.
 /// </summary>
 public sealed class QuorumMemoryTests : IDisposable
 {

@@ -14,7 +14,7 @@ namespace RaftQueue.Simulation;
 /// <remarks>
 /// Entries that count as durable must be synced. So must a term and a vote before they are sent to any node, and every page that
 /// a checkpoint's superblock references before the superblock is written. Stored data must still be present after a restart.
-/// docs/formats.md describes the file layout.
+/// docs/internals/formats.md describes the file layout.
 /// </remarks>
 internal sealed class DiskWatch
 {

@@ -7,7 +7,7 @@ namespace RaftQueue.Client;
 
 /// <summary>
 /// Serializes an application's values so that they arrive whole, or fails. System.Text.Json alone omits fields, and skips members
-/// that it cannot set. See docs/values.md.
+/// that it cannot set. See docs/reference/values.md.
 /// </summary>
 internal static class ValueSerializer
 {

@@ -3,8 +3,8 @@ using RaftQueue.Jobs.Statistics;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Implements the job state transitions listed in docs/architecture.md. Every method that puts a job into a new state also saves
-/// it, so the caller's copy is stale afterwards.
+/// Implements the job state transitions listed in docs/internals/architecture.md. Every method that puts a job into a new state
+/// also saves it, so the caller's copy is stale afterwards.
 /// </summary>
 internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueLimits limits, JobLifecycle.JobEnded ended)
     : JobStorePart(state)

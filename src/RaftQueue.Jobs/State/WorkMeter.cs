@@ -2,7 +2,7 @@ namespace RaftQueue.Jobs.State;
 
 /// <summary>
 /// Counts the work of an entry that depends on the stored jobs, so that batches and background steps can end early when their
-/// jobs are expensive. The unit is one copied byte. See docs/command-costs.md.
+/// jobs are expensive. The unit is one copied byte. See docs/internals/command-costs.md.
 /// </summary>
 /// <remarks>
 /// The count decides what is applied, so it must be the same on every node. Never count work that depends on a cache, on

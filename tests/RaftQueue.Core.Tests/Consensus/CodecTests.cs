@@ -65,8 +65,8 @@ public sealed class CodecTests
         );
         Assert.True(
             recorded.AsSpan().SequenceEqual(membership.Encode()),
-            "These bytes are frozen, because earlier releases read and write them. A membership may only grow as docs/formats.md "
-                + $"describes. Actual: {Convert.ToHexStringLower(membership.Encode())}"
+            "These bytes are frozen, because earlier releases read and write them. A membership may only grow as "
+                + $"docs/internals/formats.md describes. Actual: {Convert.ToHexStringLower(membership.Encode())}"
         );
         Assert.True(MembershipRecord.TryDecode(recorded, out MembershipRecord? read));
         Assert.Equal(membership, read);

@@ -7,7 +7,7 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Storage.Tests;
 
 /// <summary>
-/// Rewrites files as a newer release may, following docs/formats.md, and opens them with this one as after a rollback.
+/// Rewrites files as a newer release may, following docs/internals/formats.md, and opens them with this one as after a rollback.
 /// </summary>
 public sealed class NewerReleaseTests
 {

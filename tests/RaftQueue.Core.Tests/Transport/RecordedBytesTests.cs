@@ -212,7 +212,7 @@ public sealed class RecordedBytesTests
         Assert.True(
             actual.AsSpan().SequenceEqual(Convert.FromHexString(hex.Replace(" ", "", StringComparison.Ordinal))),
             "These bytes are frozen, because earlier releases exchange them with this one. A format may only grow as "
-                + "docs/formats.md describes, and the recorded bytes must remain readable."
+                + "docs/internals/formats.md describes, and the recorded bytes must remain readable."
                 + $"\nRecorded: {hex}\nActual: {Convert.ToHexStringLower(actual)}"
         );
 }

@@ -8,7 +8,7 @@ using static RaftQueue.Hangfire.Tests.ScenarioRun;
 namespace RaftQueue.Hangfire.Tests;
 
 /// <summary>
-/// Scenarios whose outcome differs. Each name is the first cell of a table row in docs/guides/migrating-from-hangfire.md.
+/// Scenarios whose outcome differs. Each name is the first cell of a table row in docs/guides/migration/hangfire.md.
 /// </summary>
 internal static class Differences
 {

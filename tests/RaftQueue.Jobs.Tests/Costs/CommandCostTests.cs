@@ -5,7 +5,9 @@ using Xunit.Abstractions;
 
 namespace RaftQueue.Jobs.Tests.Costs;
 
-/// <summary>Compares the most expensive inputs with plain enqueues, and prints the rows of docs/command-costs.md.</summary>
+/// <summary>
+/// Compares the most expensive inputs with plain enqueues, and prints the rows of docs/internals/command-costs.md.
+/// </summary>
 public sealed class CommandCostTests(ITestOutputHelper output)
 {
     private const int ReferenceJobs = 25_000;

@@ -6,8 +6,8 @@ using RaftQueue.Jobs.Tests.Support;
 namespace RaftQueue.Jobs.Tests.Paths;
 
 /// <summary>
-/// Tests one cell of the table "Job properties on each path" in docs/consistency.md. It passes a job with one property through
-/// one path (such as a retry, a follow-up or a restore), then observes whether the property still applies.
+/// Tests one cell of the table "Job properties on each path" in docs/reference/consistency.md. It passes a job with one property
+/// through one path (such as a retry, a follow-up or a restore), then observes whether the property still applies.
 /// </summary>
 /// <param name="property">A column of the table.</param>
 /// <param name="otherShard">The shard of the dependency, and of the queue that a follow-up or a copy comes from.</param>
@@ -24,7 +24,7 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
 
     /// <summary>
     /// Runs the scenario and returns its outcome (<c>yes</c>, <c>no</c>, <c>stays</c> or <c>rejected</c>), which must match the
-    /// corresponding cell of the table in docs/consistency.md.
+    /// corresponding cell of the table in docs/reference/consistency.md.
     /// </summary>
     public string Observe(string path)
     {

@@ -1,13 +1,13 @@
 namespace RaftQueue.Jobs.Tests.Paths;
 
 /// <summary>
-/// Checks every cell of the table "Job properties on each path" in docs/consistency.md, which is read from that file.
+/// Checks every cell of the table "Job properties on each path" in docs/reference/consistency.md, which is read from that file.
 /// </summary>
 public sealed class PathTableTests
 {
     /// <summary>
-    /// Returns one test case per cell of the table in docs/consistency.md: its row (an operation such as a retry), its column (a
-    /// job property) and the first word of its text.
+    /// Returns one test case per cell of the table in docs/reference/consistency.md: its row (an operation such as a retry), its
+    /// column (a job property) and the first word of its text.
     /// </summary>
     public static TheoryData<string, string, string> Cells() => CellsOf("| path |");
 

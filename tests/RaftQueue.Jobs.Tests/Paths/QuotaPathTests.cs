@@ -5,7 +5,9 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Paths;
 
-/// <summary>Checks every cell of the table "Quotas on each path" in docs/consistency.md, which is read from that file.</summary>
+/// <summary>
+/// Checks every cell of the table "Quotas on each path" in docs/reference/consistency.md, which is read from that file.
+/// </summary>
 public sealed class QuotaPathTests
 {
     private const string Team = "team*";

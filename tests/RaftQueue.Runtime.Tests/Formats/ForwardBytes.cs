@@ -1,6 +1,8 @@
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Builds the payloads of Forward frames as docs/formats.md specifies them, without using the server's code.</summary>
+/// <summary>
+/// Builds the payloads of Forward frames as docs/internals/formats.md specifies them, without using the server's code.
+/// </summary>
 internal static class ForwardBytes
 {
     public const int NumbersOffset = 6;
@@ -26,7 +28,7 @@ internal static class ForwardBytes
         Assert.True(
             recorded.AsSpan().SequenceEqual(actual),
             "These bytes are frozen, because earlier releases exchange them with this one. A message may only grow as "
-                + "docs/formats.md describes."
+                + "docs/internals/formats.md describes."
                 + $"\nRecorded: {Convert.ToHexStringLower(recorded)}\nActual: {Convert.ToHexStringLower(actual)}"
         );
 }

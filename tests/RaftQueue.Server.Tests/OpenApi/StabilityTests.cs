@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.OpenApi.Reference;
 
 namespace RaftQueue.Server.Tests.OpenApi;
 
-/// <summary>Checks that the OpenAPI document promises no more than docs/compatibility.md.</summary>
+/// <summary>Checks that the OpenAPI document promises no more than docs/reference/compatibility.md.</summary>
 public sealed class StabilityTests
 {
     [Fact]

@@ -11,7 +11,9 @@ export RAFTQUEUE_SERVER="http://127.0.0.1:$port"
 
 printed() { grep -qxF "$1" "$scratch/probes.log"; }
 
-guide_setting() { grep -F "\`$1\` |" docs/guides/comparison.md | grep -oP "\`$2: \K\w+" | head -1; } # guide_setting ROW NAME
+guide_setting() { # guide_setting ROW NAME
+  grep -F "\`$1\` |" docs/guides/migration/comparison.md | grep -oP "\`$2: \K\w+" | head -1
+}
 
 responds() { # responds STATUS METHOD PATH JSON
   [ "$(curl -s -o /dev/null -w '%{http_code}' -X "$2" "$RAFTQUEUE_SERVER/v1/$3" --json "$4")" = "$1" ]
@@ -61,7 +63,7 @@ cat >"$scratch/probes/Probes.csproj" <<'END'
 </Project>
 END
 echo "static class Guide { public static void Configure(MassTransit.IReceiveEndpointConfigurator endpoint) {
-$(grep -o 'endpoint\.[A-Za-z]* = [a-z]*;' docs/guides/migrating-from-sqs.md)
+$(grep -o 'endpoint\.[A-Za-z]* = [a-z]*;' docs/guides/migration/sqs.md)
 } }" >"$scratch/probes/Guide.cs"
 dotnet build -c Release -v q "$scratch/probes" -o "$scratch/out" &>"$scratch/build.log" ||
   abort "the probes compile" "$scratch/build.log"

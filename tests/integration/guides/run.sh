@@ -59,7 +59,7 @@ redis-cli -p "$redis_port" lpush queue:mail \
   '{"class":"Welcome","args":["ada@example.org"],"retry":true,"queue":"mail","jid":"b4a577edbccf1d805744efa9"}' \
   >"$scratch/output"
 
-[ $# -gt 0 ] || set -- docs/README.md docs/guides/*.md docs/reference/*.md
+[ $# -gt 0 ] || set -- docs/README.md docs/guides/{,migration/}*.md docs/reference/*.md
 for guide in "$@"; do
   echo "== $guide"
   save_files "$guide"

@@ -172,7 +172,7 @@ each_imported_once() { # each_imported_once SOURCE: and none remains in Redis; f
 
 sidekiq_classes_run() { # uses the guide's adapter to run one job imported from Redis and one enqueued directly
   export GREETED="$scratch/greeted"
-  awk '/^```/ { take = ($0 == "```ruby") && !take; next } take' docs/guides/migrating-from-sidekiq.md |
+  awk '/^```/ { take = ($0 == "```ruby") && !take; next } take' docs/guides/migration/sidekiq.md |
     sed "s/127.0.0.1:8001/127.0.0.1:$port/" >"$scratch/raftqueue.rb"
   write sidekiq greet Ada >"$scratch/greet.log" 2>&1 && import sidekiq --queue greetings --delete || return 1
   ruby -r "$scratch/raftqueue.rb" "$suite/sidekiq_jobs.rb" greet Grace >"$scratch/greet.log" 2>&1 || return 1

@@ -1,6 +1,6 @@
 # Writes Sidekiq jobs to $REDIS_URL. "some" writes jobs of each kind, "many N" writes N numbered jobs, "greet NAME" writes one
 # greeting, and "iterate" writes two iterable jobs and prints their ids. The Sidekiq worker also loads this file. If the adapter
-# from docs/guides/migrating-from-sidekiq.md is loaded, new jobs are sent to RaftQueue instead.
+# from docs/guides/migration/sidekiq.md is loaded, new jobs are sent to RaftQueue instead.
 require "sidekiq"
 
 Sidekiq.configure_client { Sidekiq::Client.prepend RaftQueue::Client } if defined?(RaftQueue)

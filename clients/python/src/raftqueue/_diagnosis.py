@@ -1,4 +1,4 @@
-"""Distinguishes an undeliverable request from an outage. See "Requests that keep failing" in docs/architecture.md."""
+"""Distinguishes an undeliverable request from an outage. See "Requests that keep failing" in docs/internals/architecture.md."""
 
 from collections.abc import Awaitable, Callable
 

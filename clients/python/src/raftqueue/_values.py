@@ -1,4 +1,4 @@
-"""Rejects the values that would lose data in JSON. docs/values.md lists the rules."""
+"""Rejects the values that would lose data in JSON. docs/reference/values.md lists the rules."""
 
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar

@@ -19,7 +19,7 @@ export function isSuspicious(status: number, code: string): boolean {
   return status >= 500 || code === "invalid_response" || (status === 403 && code !== "forbidden");
 }
 
-/** Distinguishes an undeliverable request from an outage. See "Requests that keep failing" in docs/architecture.md. */
+/** Distinguishes an undeliverable request from an outage. See "Requests that keep failing" in docs/internals/architecture.md. */
 export class Diagnosis {
   readonly #maxFailures: number;
   readonly #unavailable = new Set<number>();

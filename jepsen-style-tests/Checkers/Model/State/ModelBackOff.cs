@@ -5,8 +5,8 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>Computes the backoff after a failed attempt, following section 4 (retry) of the API specification.</summary>
 /// <remarks>
 /// The exponential delay is min(maxMs, baseMs·2^(attempt−1)); linear backoff multiplies baseMs by the attempt, and fixed backoff
-/// by 1. Jitter then lengthens the delay by up to <c>jitter</c> and never shortens it; docs/formats.md defines the exact amount.
-/// The only code shared with the store is the record that holds a policy's four values.
+/// by 1. Jitter then lengthens the delay by up to <c>jitter</c> and never shortens it; docs/internals/formats.md defines the
+/// exact amount. The only code shared with the store is the record that holds a policy's four values.
 /// </remarks>
 public static class ModelBackOff
 {

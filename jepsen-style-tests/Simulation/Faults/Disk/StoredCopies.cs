@@ -7,8 +7,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Inspects the hard state, identity and log files on a simulated disk without using the server's code. See docs/formats.md for
-/// the layout.
+/// Inspects the hard state, identity and log files on a simulated disk without using the server's code. See
+/// docs/internals/formats.md for the layout.
 /// </summary>
 internal static class StoredCopies
 {

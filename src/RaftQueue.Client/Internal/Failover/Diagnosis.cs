@@ -3,7 +3,7 @@ using System.Text;
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Distinguishes an undeliverable request from an outage. See "Requests that keep failing" in docs/architecture.md.
+/// Distinguishes an undeliverable request from an outage. See "Requests that keep failing" in docs/internals/architecture.md.
 /// </summary>
 /// <param name="probeBody">A body for the same endpoint that has no effect and none of the jobs' data.</param>
 /// <param name="isCostly">Whether a wrong verdict would cost an attempt, so that more evidence is needed.</param>

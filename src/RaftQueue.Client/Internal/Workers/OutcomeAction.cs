@@ -23,8 +23,8 @@ internal enum OutcomeAction
 }
 
 /// <summary>
-/// Maps responses to actions. The workers of all languages have the same table, which docs/architecture.md shows. It must not
-/// depend on the text of an error, which may change in any release.
+/// Maps responses to actions. The workers of all languages have the same table, which docs/internals/architecture.md shows. It
+/// must not depend on the text of an error, which may change in any release.
 /// </summary>
 internal static class OutcomeActions
 {

@@ -11,7 +11,7 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 /// <remarks>
 /// Every job that has run keeps this data, so it is stored compactly as LEB128 integers: times are delta-encoded, and the
-/// worker is stored only if it differs from the previous attempt's. docs/formats.md specifies the encoding.
+/// worker is stored only if it differs from the previous attempt's. docs/internals/formats.md specifies the encoding.
 /// </remarks>
 internal sealed class RunData(BlobStore blobs)
 {

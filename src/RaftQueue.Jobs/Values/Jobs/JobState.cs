@@ -1,7 +1,7 @@
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// The state of a job; docs/architecture.md lists the transitions. The numbers are stored in logs, pages and results.
+/// The state of a job; docs/internals/architecture.md lists the transitions. The numbers are stored in logs, pages and results.
 /// </summary>
 public enum JobState : byte
 {

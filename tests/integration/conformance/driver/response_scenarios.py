@@ -1,4 +1,4 @@
-"""The rows of "From response to action" in docs/architecture.md that no other scenario covers."""
+"""The rows of "From response to action" in docs/internals/architecture.md that no other scenario covers."""
 
 from trial import SHORT_LEASE_MS
 from waiting import expect, until

@@ -142,6 +142,7 @@
     - href: reference/shards.md
     - href: reference/timeouts.md
     - href: reference/compatibility.md
+    - href: roadmap.md
     - href: benchmarks.md
     - href: reference/glossary.md
     - href: ../CHANGELOG.md

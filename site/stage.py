@@ -31,7 +31,7 @@ def staged_path(path: Path) -> Path:
     if path == Path("README.md"):
         return Path("index.md")
     visible = Path(*(part.lstrip(".") for part in path.parts))  # docfx and many web servers skip hidden files.
-    return visible if path.suffix in (".md", ".png") else Path("source", f"{visible}.md")
+    return visible if path.suffix in (".md", ".png", ".svg") else Path("source", f"{visible}.md")
 
 
 def source_page(path: Path) -> str:
@@ -75,7 +75,7 @@ def main(directory: Path) -> None:
         staged.add(path)
         destination = directory / staged_path(path)
         destination.parent.mkdir(parents=True, exist_ok=True)
-        if path.suffix == ".png":
+        if path.suffix in (".png", ".svg"):
             shutil.copy(path, destination)
         elif path.suffix == ".md":
             destination.write_text(("" if path in listed else NOT_SEARCHED) + markdown_page(path, pending), "utf-8")

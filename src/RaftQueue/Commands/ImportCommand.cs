@@ -15,7 +15,9 @@ internal static class ImportCommand
 {
     private static readonly Argument<string> Source = new Argument<string>("SOURCE")
     {
-        Description = "The system to import from: sidekiq, resque, celery, rq or bullmq.",
+        Description =
+            "The system to import from: sidekiq, resque, celery, rq or bullmq. Tested with Sidekiq 6.4.1, Celery 5.2.6 and "
+            + "5.6.3, RQ 1.13.0 and 2.4.1, and BullMQ 6.9.0. For Resque or another version, check a trial import first.",
     }.AcceptOnlyFromAmong("sidekiq", "resque", "celery", "rq", "bullmq");
 
     private static readonly Argument<string?> Address = new("ADDRESS")

@@ -27,8 +27,8 @@ public sealed partial class RunningJob
     /// runs at least once, because the worker may crash before the result is stored. Steps may run concurrently.
     /// </summary>
     /// <remarks>
-    /// Return data only through the result, because a later run skips the body. Concurrent steps may complete in another order in
-    /// that run, so put a race inside one step, which stores its winner.
+    /// Return data only through the result, because a later run skips the body. Races between steps are a preview: that run may
+    /// see another winner. Put a race inside one step, which stores its winner.
     /// </remarks>
     /// <param name="name">Identifies the step. It must be unique in the run, and the same in every run.</param>
     /// <param name="body">
@@ -54,7 +54,7 @@ public sealed partial class RunningJob
     }
 
     /// <summary>Runs a step without a result, unless it finished in an earlier run of the job.</summary>
-    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}}, StepOptions)" path="/param|/exception"/>
+    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}}, StepOptions)" path="/remarks|/param|/exception"/>
     public Task StepAsync(string name, Func<Task> body, StepOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(body);
@@ -70,7 +70,7 @@ public sealed partial class RunningJob
     }
 
     /// <summary>Runs a step without a result, whose token is signaled with the handler's, and at the step's timeout.</summary>
-    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}}, StepOptions)" path="/param|/exception"/>
+    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}}, StepOptions)" path="/remarks|/param|/exception"/>
     public Task StepAsync(string name, Func<CancellationToken, Task> body, StepOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(body);

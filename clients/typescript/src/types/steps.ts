@@ -13,8 +13,8 @@ export interface Steps<Jobs = AnyJobs> {
    * Runs `action` and stores its result, or returns the stored result if an earlier run has finished the step. A step runs at
    * least once: it runs again if the worker crashes before the result is stored.
    *
-   * Return data only through the result, because a later run skips `action`. Concurrent steps may complete in another order in
-   * that run, so put a race inside one step, which stores its winner.
+   * Return data only through the result, because a later run skips `action`. Races between steps are a preview: that run may
+   * see another winner. Put a race inside one step, which stores its winner.
    *
    * The handler sees an error only when it is final: it is a `PermanentError` or one of `finalErrors`, or the step or the job has
    * no attempts left. Any other error fails the job's attempt, and no further step starts in this run.

@@ -4,11 +4,31 @@ namespace RaftQueue.Client;
 
 /// <summary>
 /// Lets the steps of one scope continue one at a time, and only when the scope's code has yielded, as a best effort to keep a
-/// race's winner. A turn includes the handler's reaction, because the continuations of a task run inline. Thread-safe.
+/// race's winner. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A thread that calls a step holds the gate until it leaves the handler's execution context. A synchronization context would not
-/// see code after <c>ConfigureAwait(false)</c>, and would change how handlers without steps run.
+/// For example, a handler awaits <c>Task.WhenAny</c> of the steps "north" and "south", and then calls the step "order":
+/// <list type="number">
+/// <item>In the first run, "south" finishes first. That order is stored as each step's <i>rank</i>: "south" 1, "north" 2.</item>
+/// <item>
+/// A later run calls "north", whose stored result would win if it were returned at once. Instead, the step requests a
+/// <i>turn</i>: the right to continue alone. The calling thread takes a <i>claim</i>, and no turn starts while a claim exists.
+/// </item>
+/// <item>The handler calls "south", which does the same, and yields at its <c>await</c>. That releases both claims.</item>
+/// <item>
+/// "south" has the lowest rank, so its turn starts, takes a claim, and delivers the result. Continuations run inline, so the turn
+/// includes the handler's <i>reaction</i>: the code up to its next yield, which sees the winner and calls "order".
+/// </item>
+/// <item>"north" then gets its turn. If "order" has no stored result, its body starts after that.</item>
+/// </list>
+/// <para>
+/// If the handler awaited a timer between the two calls, the gate would open before "south" is called. In that case,
+/// <see cref="StepHolds"/> puts a <i>hold</i> on "north", which delays its turn until that call.
+/// </para>
+/// <para>
+/// A caller's claim lasts until its thread leaves the handler's execution context. A synchronization context would not see code
+/// after <c>ConfigureAwait(false)</c>, and would change how handlers without steps run.
+/// </para>
 /// </remarks>
 internal sealed class StepGate(Lock runLock)
 {
@@ -23,11 +43,11 @@ internal sealed class StepGate(Lock runLock)
     private static readonly AsyncLocal<object?> InHandler = new(OnContextChanged);
 
     [ThreadStatic]
-    private static Stack<Hold>? _heldUntilYield;
+    private static Stack<Claim>? _claimsUntilYield;
 
     private readonly Lock _lock = new();
     private readonly SortedDictionary<(int Rank, long Sequence), (Turn Turn, Action Continuation)> _turns = [];
-    private readonly HashSet<Hold> _holds = [];
+    private readonly HashSet<Claim> _claims = [];
     private long _sequence;
     private bool _isPolling;
 
@@ -46,7 +66,7 @@ internal sealed class StepGate(Lock runLock)
         get
         {
             lock (_lock)
-                return !_holds.Where(hold => hold.IsOnCurrentThread).Skip(1).Any();
+                return !_claims.Where(claim => claim.IsOnCurrentThread).Skip(1).Any();
         }
     }
 
@@ -56,9 +76,9 @@ internal sealed class StepGate(Lock runLock)
     /// <summary>Starts a step or a wait, and keeps the gate closed until the caller has yielded.</summary>
     public Task<T> CallAsync<T>(Func<Task<T>> start)
     {
-        var hold = new Hold(this) { IsInCall = true };
+        var claim = new Claim(this) { IsInCall = true };
         lock (_lock)
-            _holds.Add(hold);
+            _claims.Add(claim);
         try
         {
             return start();
@@ -66,11 +86,11 @@ internal sealed class StepGate(Lock runLock)
         finally
         {
             lock (_lock)
-                hold.IsInCall = false;
+                claim.IsInCall = false;
             if (InHandler.Value is null)
-                Release(hold);
+                Release(claim);
             else
-                (_heldUntilYield ??= []).Push(hold);
+                (_claimsUntilYield ??= []).Push(claim);
         }
     }
 
@@ -84,15 +104,15 @@ internal sealed class StepGate(Lock runLock)
 
     private static void OnContextChanged(AsyncLocalValueChangedArgs<object?> change)
     {
-        while (change.CurrentValue is null && _heldUntilYield is { } holds && holds.TryPop(out Hold? hold))
-            hold.Gate.Release(hold);
+        while (change.CurrentValue is null && _claimsUntilYield is { } claims && claims.TryPop(out Claim? claim))
+            claim.Gate.Release(claim);
     }
 
-    private void Release(Hold hold)
+    private void Release(Claim claim)
     {
         lock (_lock)
         {
-            if (_holds.Remove(hold))
+            if (_claims.Remove(claim))
                 Schedule();
         }
     }
@@ -121,7 +141,7 @@ internal sealed class StepGate(Lock runLock)
     {
         if (FindNext() is null)
             return;
-        if (_holds.Count == 0)
+        if (_claims.Count == 0)
         {
             ThreadPool.UnsafeQueueUserWorkItem(static gate => gate.RunTurn(), this, preferLocal: false);
         }
@@ -134,22 +154,22 @@ internal sealed class StepGate(Lock runLock)
 
     private void RunTurn()
     {
-        var hold = new Hold(this);
+        var claim = new Claim(this);
         Action? continuation = null;
         lock (_lock)
         {
-            if (_holds.Count == 0 && FindNext() is { } next)
+            if (_claims.Count == 0 && FindNext() is { } next)
             {
                 continuation = _turns[next].Continuation;
                 _turns.Remove(next);
-                _holds.Add(hold);
+                _claims.Add(claim);
             }
 
             Schedule();
         }
 
         continuation?.Invoke();
-        Release(hold);
+        Release(claim);
     }
 
     private void Poll()
@@ -160,8 +180,8 @@ internal sealed class StepGate(Lock runLock)
             lock (_lock)
             {
                 _isPolling = false;
-                if (_holds.Count(hold => hold.PollIsStuck()) == _holds.Count)
-                    _holds.Clear();
+                if (_claims.Count(claim => claim.PollIsStuck()) == _claims.Count)
+                    _claims.Clear();
                 Schedule();
             }
         }
@@ -192,7 +212,8 @@ internal sealed class StepGate(Lock runLock)
         }
     }
 
-    private sealed class Hold(StepGate gate)
+    /// <summary>Keeps the gate closed while one thread runs the scope's code.</summary>
+    private sealed class Claim(StepGate gate)
     {
         private readonly Thread _thread = Thread.CurrentThread;
         private int _polls;

@@ -123,16 +123,24 @@ internal sealed class QueueWorker(
         {
             logger.LogInformation("Job {Queue}/{JobId} was cancelled while running", job.Queue, job.Id);
         }
-        else if (failure is not null)
+        else if (failure is not null && running.IsPermanentFailure(failure))
         {
-            bool isDead = running.IsPermanentFailure(failure);
-            logger.Log(
-                isDead ? LogLevel.Error : LogLevel.Warning,
+            logger.LogError(
                 exception,
-                "Job {Queue}/{JobId} {Outcome}, attempt {Attempt}, failure {Failures} of {MaxAttempts}: {Error}",
+                "Job {Queue}/{JobId} is dead, attempt {Attempt}: {Error}",
                 job.Queue,
                 job.Id,
-                isDead ? "is dead" : "failed and will be retried",
+                job.Attempt,
+                exception?.Message ?? failure.Error
+            );
+        }
+        else if (failure is not null)
+        {
+            logger.LogWarning(
+                exception,
+                "Job {Queue}/{JobId} failed and will be retried, attempt {Attempt}, failure {Failures} of {MaxAttempts}: {Error}",
+                job.Queue,
+                job.Id,
                 job.Attempt,
                 running.FailuresSinceProgress + 1,
                 job.MaxAttempts,

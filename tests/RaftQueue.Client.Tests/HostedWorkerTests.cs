@@ -245,7 +245,7 @@ public sealed class HostedWorkerTests
     {
         using IHost host = await RunAsync(new FakeQueue("""{"customer":7,"text":"result"}""") { RejectsResults = true });
         Assert.Equal(
-            "Job q/job1 is dead, attempt 1, failure 1 of 25: The result was rejected: payload_too_large: too long",
+            "Job q/job1 is dead, attempt 1: The result was rejected: payload_too_large: too long",
             Assert.Single(_log.From(LogLevel.Warning)).Text
         );
     }

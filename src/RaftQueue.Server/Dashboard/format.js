@@ -110,9 +110,10 @@ const idsAndNumbers = new RegExp(
 /** Replaces the IDs and numbers in an error, except status codes, with #, as the cluster does for failure reasons. */
 export const withoutIds = (error) => error.replace(idsAndNumbers, (_, statusCode) => statusCode ?? '#');
 
-/** Returns a text such as "3 of 25". The attempts that failed before a job last progressed do not count, and raise the limit. */
+/** Returns a text such as "3 of 25", or "3 (1 of 25 failures)" if progress has reset the failures, which the limit counts. */
 export function attemptOfLimit(job) {
   const { state, attempt, maxAttempts, failures } = job;
   const counted = failures < maxAttempts && ['leased', 'succeeded', 'cancelled'].includes(state) ? failures + 1 : failures;
-  return hangfireAttempt(job) ?? `${attempt} of ${maxAttempts + Math.max(0, attempt - counted)}`;
+  const limit = attempt > counted ? `(${failures} of ${maxAttempts} failures)` : `of ${maxAttempts}`;
+  return hangfireAttempt(job) ?? `${attempt} ${limit}`;
 }

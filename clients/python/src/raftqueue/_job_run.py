@@ -411,11 +411,12 @@ class JobRun:
         fields["error"] = "cancelled" if job.cancel_requested else describe(error, note)
         if job.cancel_requested:
             logger.info("Job %s was cancelled while it was running.", job.id)
+        elif dead:
+            log_error(logging.ERROR, error, "Job %s in queue %s is dead (attempt %d).", job.id, job.queue, job.attempt)
         else:
-            message = "Job %s in queue %s %s (attempt %d, failure %d of %d)."
+            message = "Job %s in queue %s failed and will be retried (attempt %d, failure %d of %d)."
             counts = job.attempt, job.max_attempts - (job._attempt_limit - job.attempt), job.max_attempts
-            arguments = job.id, job.queue, "is dead" if dead else "failed and will be retried", *counts
-            log_error(logging.ERROR if dead else logging.WARNING, error, message, *arguments)
+            log_error(logging.WARNING, error, message, job.id, job.queue, *counts)
         # Only the cluster knows whether progress has reset the failures, so it decides whether the jobs are enqueued.
         may_die = not job.cancel_requested and ("dead" in fields or job.failures + 1 >= job.max_attempts)
         if may_die and (follow_ups := job._follow_ups_for(dead=True)):

@@ -238,8 +238,8 @@ export class JobRun {
     const { attempt, maxAttempts } = this.#job;
     const { failures, isLast } = this.#call.recordFailure(fields.dead === true);
     if (!this.#keeper.isLost) {
-      const counts = `attempt ${attempt} (failure ${failures} of ${maxAttempts})`;
-      const message = `${this.#name} failed ${isLast ? "permanently " : ""}in ${counts}: ${text}`;
+      const count = isLast ? "" : ` (failure ${failures} of ${maxAttempts})`;
+      const message = `${this.#name} failed ${isLast ? "permanently " : ""}in attempt ${attempt}${count}: ${text}`;
       this.#worker.logger[isLast ? "error" : "warn"](message, { ...about(this.#job), error });
     }
     return { verb: "nack", fields: { error: truncate(text, MAX_ERROR_BYTES), ...fields } };

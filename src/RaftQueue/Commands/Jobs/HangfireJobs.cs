@@ -22,13 +22,15 @@ internal static partial class HangfireJobs
 
     /// <summary>
     /// Returns a text such as "2 of 3" for any job. Crashes and custom filters can add attempts to those of a Hangfire job, whose
-    /// limit is then unknown.
+    /// limit is then unknown. If progress has reset a job's failures, which its limit counts, the text is "3 (1 of 25 failures)".
     /// </summary>
     public static string AttemptOfLimit(JobInfo job)
     {
         int? limit = AttemptsOf(job);
+        if (limit is null && job.AttemptLimit > job.MaxAttempts)
+            return $"{job.Attempt} ({job.Failures} of {job.MaxAttempts} failures)";
         int needed = job.IsFinished || job.State == JobState.Leased ? job.Attempt : job.Attempt + 1;
-        return needed > limit ? $"{job.Attempt}" : $"{job.Attempt} of {limit ?? job.AttemptLimit}";
+        return needed > limit ? $"{job.Attempt}" : $"{job.Attempt} of {limit ?? job.MaxAttempts}";
     }
 
     /// <summary>Reads a payload or its preview. Returns nulls if it is hidden, or is not that of a Hangfire job.</summary>

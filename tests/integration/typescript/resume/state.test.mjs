@@ -56,3 +56,9 @@ test("a failure is logged with the configured limit", async (t) => {
   await result();
   assert.match(worker.messages[2], /in attempt 3 \(failure 1 of 25\)/);
 });
+
+test("the log of a dead job does not suggest remaining attempts", async (t) => {
+  const { result, worker } = await runJob(t, ({ step }) => step("a", () => Promise.reject(new Error("down")), { attempts: 1 }));
+  await assert.rejects(result(), /down/);
+  assert.match(worker.messages.join("\n"), /failed permanently in attempt 1: /);
+});

@@ -20,7 +20,7 @@ from ._resuming.cursor import Cursor
 from ._resuming.resumable_run import ResumableRun, return_error
 from ._resuming.run_control import Run
 from ._resuming.state import StateError, parse_state
-from ._resuming.step_methods import ConfiguredSteps, StepMethods
+from ._resuming.step_methods import ConfiguredSteps, StepMethods, must_be_awaited
 from ._resuming.step_options import StepOptions, parse_step_options
 from ._resuming.waits import Waits, digest_of
 from ._tasks.task_call import TaskCall, resolve
@@ -142,6 +142,7 @@ class RunningJob(Job, StepMethods):
         """
         self._resume().suspension.sleep(name, duration)
 
+    @must_be_awaited
     async def sleep_async(self, name: str, duration: Duration) -> None:
         """Like `sleep`, for an `async def` handler."""
         if (run := self._resume()).suspension.sleep(name, duration):
@@ -185,6 +186,7 @@ class RunningJob(Job, StepMethods):
                 children = self._children(built, queue)
         return waits.start_children(name, children, digest, on_failure, self._deferred)
 
+    @must_be_awaited
     async def wait_for_jobs_async(
         self,
         name: str,
@@ -234,6 +236,7 @@ class RunningJob(Job, StepMethods):
             event.id = self.step(name, create)
         return event.id
 
+    @must_be_awaited
     async def create_external_async(
         self, name: str, payload: Any = None, *, queue: str | None = None, shared: bool = False, **options: Unpack[JobOptions]
     ) -> str:

@@ -168,3 +168,69 @@ class CalledStepTests(StepCase):
 
     async def test_a_blocking_step_rejects_a_coroutine_function(self):
         await self.expect_rejections(("'nap' returned a coroutine.*step_async", lambda job: job.step("nap", asyncio.sleep, 0)))
+
+    async def test_a_call_without_await_makes_the_job_dead(self):
+        def forgetting(call):
+            async def handle(job):
+                call(job)
+                await self.step_async(job, "next")
+
+            return "_async.'a'.* never awaited", handle
+
+        def plain(job):
+            self.step_async(job, "a")
+
+        await self.expect_rejections(
+            forgetting(lambda job: job.step_async("a", int)),
+            forgetting(lambda job: job.with_step_options(attempts=1).step_async("a", int)),
+            forgetting(lambda job: job.sleep_async(name="a", duration=1)),
+            forgetting(lambda job: job.wait_for_jobs_async("a", [])),
+            forgetting(lambda job: job.create_external_async("a")),
+            ("never awaited", plain),
+            ("never awaited", lambda job: job.wait_for_jobs("wait", lambda: plain(job) or [])),
+        )
+
+    async def test_a_retry_does_not_skip_the_code_that_lacked_an_await(self):
+        async def send(job):
+            call = self.step_async(job, "mail")
+            if "fixed" in self.effects:
+                await call
+
+        async def loop(job):
+            cursor = job.cursor("rows", 0)
+            if cursor.value == 0:
+                await send(job)
+                cursor.advance(1)
+
+        for handler in (loop, lambda job: job.step_async("outer", send, job)):
+            job = await self.death(await self.begin(handler))
+            self.act("fixed")
+            await self.result(self.retry(job.id))
+            self.assertEqual(["fixed", "mail"], self.effects)
+
+    async def test_a_step_waits_for_the_task_that_it_created_last(self):
+        async def outer(job):
+            self.forgotten = asyncio.create_task(self.step_async(job, "mail", OSError()))
+
+        await self.result(await self.begin(lambda job: job.step_async("outer", outer, job)))
+        self.assertEqual(["mail", "mail"], self.effects)
+
+    async def test_a_call_may_be_awaited_later_or_cancelled_before_it_starts(self):
+        async def handle(job):
+            later = self.step_async(job, "later")
+            cursor = job.cursor("rows", 0)
+            await asyncio.wait_for(self.step_async(job, f"row {cursor.value}"), 600)
+            asyncio.create_task(self.step_async(job, "cancelled")).cancel()
+            cursor.advance(1)
+            await later
+            self.step_async(job, "closed").close()
+            asyncio.gather(self.step_async(job, "gathered")).cancel()
+
+        for handler in (handle, lambda job: job.step_async("outer", handle, job)):
+            await self.result(await self.begin(handler))
+            self.assertEqual(["row 0", "later"], self.effects)
+
+    async def test_the_log_of_a_dead_job_does_not_suggest_remaining_attempts(self):
+        with self.assertLogs("raftqueue", "ERROR") as logs:
+            await self.death(await self.begin(lambda job: self.step(job, "a", OSError(), OSError()), max_attempts=2))
+        self.assertIn("is dead (attempt 2).", logs.output[-1])

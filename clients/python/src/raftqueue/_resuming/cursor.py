@@ -98,6 +98,7 @@ class Cursor(Generic[_T]):
                 f"{subject} past a follow-up job, which would be lost if the run were interrupted. Call job.then after the "
                 "loop, create the jobs with job.wait_for_jobs, or return a Reschedule after each page."
             )
+        scope.unstarted.require_none(f"the cursor {self._key.name!r} advanced", since=began_at)
         for step, call in scope.calls.items():
             if call.called_at > began_at and not (call.is_replayed and call.is_overtaken):
                 raise StateError(f"{subject} while the step {step.name!r} is running. Await the step before calling advance.")

@@ -1,4 +1,7 @@
-"""Delivers the outcomes of concurrent steps in their original order, as a best effort."""
+"""Delivers the outcomes of concurrent steps in their original order, as a best effort.
+
+`StepGate.cs` in the .NET client explains ranks, turns, reactions and holds with an example.
+"""
 
 import asyncio
 from collections.abc import Callable
@@ -31,7 +34,7 @@ class Gate:
         self._remaining_iterations = 0
 
     def reserve(self, call: Call) -> None:
-        """Holds back the higher ranks while an outcome is being stored."""
+        """Delays the higher ranks while an outcome is being stored."""
         self._queued[call] = None
 
     async def turn(self, call: Call) -> None:

@@ -15,6 +15,7 @@ from .._models import Json
 from .state import Kind, State, StateError
 from .step_options import StepPolicy
 from .step_result import StepResult
+from .unstarted import UnstartedCalls
 
 
 class Key(NamedTuple):
@@ -59,6 +60,7 @@ class Scope:
     step_count: int = 0
     keys: dict[Key, int] = field(default_factory=dict)
     calls: dict[Key, "Call"] = field(default_factory=dict)
+    unstarted: UnstartedCalls = field(default_factory=UnstartedCalls)
     cursors: dict[Key, Iteration] = field(default_factory=dict)
     cancelled: Key | None = None
     follow_ups: int = 0
@@ -89,6 +91,7 @@ class Scope:
         return [key for key, call in self.calls.items() if not call.is_overtaken]
 
     def require_awaited(self, owner: str) -> None:
+        self.unstarted.require_none(f"{owner} returned")
         if keys := self.unawaited():
             raise StateError(
                 f"The step {keys[0].name!r} was still running when {owner} returned. Await every step, for example with "

@@ -101,6 +101,7 @@ class StepCalls:
                 control.reject(f"The step {call.key.name!r} returned a coroutine. Await it, and call the step with step_async.")
             value = self._convert(call, call.result.dump, value)
             with control.transaction():
+                call.body.unstarted.require_none(f"the step {call.key.name!r} returned")
                 control.state = control.state.with_entry("step", call.key.name, value)
                 self._finish(call, has_succeeded=True)
                 self._log(call, "succeeded")

@@ -1,7 +1,8 @@
 """The methods with which a handler calls steps."""
 
-from collections.abc import Awaitable, Callable
-from typing import Any, ParamSpec, TypeVar, overload
+import functools
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import Any, ParamSpec, TypeVar, cast, overload
 
 from .resumable_run import ResumableRun
 from .step_options import StepPolicy
@@ -9,6 +10,23 @@ from .step_result import step_result
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
+_Method = TypeVar("_Method", bound=Callable[..., Coroutine[Any, Any, Any]])
+
+
+def must_be_awaited(method: _Method) -> _Method:
+    """Registers each coroutine of a method whose first argument is a name, so that its scope cannot finish without it."""
+
+    @functools.wraps(method)
+    def create(self: "StepMethods", /, *args: Any, **kwargs: Any) -> Coroutine[Any, Any, Any]:
+        run = self._resume()
+        coroutine = method(self, *args, **kwargs)
+        name = args[0] if args else kwargs["name"]
+        with run.lock:
+            if not (scope := run.scope).has_ended:  # Otherwise, the caller is a branch that has lost a race.
+                scope.unstarted.add(coroutine, f"{method.__name__}({name!r})", scope.tick())
+        return coroutine
+
+    return cast("_Method", create)
 
 
 class StepMethods:
@@ -40,10 +58,13 @@ class StepMethods:
     @overload
     async def step_async(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> _T: ...
 
+    @must_be_awaited
     async def step_async(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
         """Like `step`, but calls the function on the event loop, and awaits its result if that is awaitable.
 
-        Concurrent calls may complete in another order in a later run. Put a race inside one step, which stores its winner.
+        A call that is never awaited or passed to a task makes the job dead.
+
+        Races between steps are a preview: a later run may see another winner. Put a race inside one step, which stores it.
         """
         steps = self._resume().steps
         return await steps.run_async(name, lambda: function(*args, **kwargs), step_result(function), self._step_policy)

@@ -112,6 +112,8 @@ class Steps:
                     ending = await await_ending(function)
                 if timeout.expired():  # A loop's timer can fire slightly early.
                     call.body.deadline = -math.inf
+                call.body.stop_timeout()
+                await await_ending(self._let_tasks_start, call)  # `record` raises a cancellation, after the inner steps end.
                 for inner in self._calls.end_body(call):
                     await asyncio.shield(asyncio.wrap_future(inner.ended))
                 if call.body.is_timed_out:  # Cancelling `asyncio.to_thread` leaves its function running.
@@ -124,6 +126,14 @@ class Steps:
                     self._calls.fail_attempt(call, error)
             self._gate().reserve(call)
             await control.call_async(self._store())
+
+    async def _let_tasks_start(self, call: Call) -> None:
+        """Lets the tasks that a body has just created call their steps, which a replay of its outcome would skip."""
+        for _ in range(REACTION_ITERATIONS):
+            await asyncio.sleep(0)
+            with self._control.lock:
+                if not call.body.unstarted.find():
+                    return
 
     async def _store(self, *, is_before_step: bool = False) -> None:
         control = self._control

@@ -72,6 +72,8 @@ class Waits:
         try:
             with control.inside(Scope(key, control.root)):
                 yield
+                with control.transaction():
+                    control.scope.unstarted.require_none(f"the function of the wait {name!r} returned")
         except Exception as error:
             with control.transaction():
                 # The run tests `failure` for truth, which an exception can override.

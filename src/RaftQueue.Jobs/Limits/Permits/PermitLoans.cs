@@ -10,6 +10,23 @@ namespace RaftQueue.Jobs;
 /// after its use is reported, so neither is exceeded however late a message is. Messages carry increments, so their order does
 /// not matter.
 /// </summary>
+/// <example>
+/// A limit has a concurrency of 3, and its home is shard 0. A queue in shard 1 has 20 jobs with that limit. The counters below
+/// are fields of each shard's <see cref="LimitUse"/>.
+/// <list type="number">
+/// <item>A worker asks shard 1 for 5 jobs. The shard has no permit and could use only 3, so <see cref="Fetch"/> requests 3 from
+/// shard 0 (<c>Requested</c> = 3). The lease request waits for the response.</item>
+/// <item>Shard 0 has 3 free permits, and <see cref="Lend"/> sends them all (<c>Lent</c> = 3). Its own jobs with this limit must
+/// now wait. With only 1 free, it would send 1 and queue the request for the other 2.</item>
+/// <item>Shard 1 receives them in <see cref="Borrow"/> (<c>Borrowed</c> = 3, <c>Spare</c> = 3, <c>Requested</c> = 0).</item>
+/// <item>The lease request gets 3 jobs, and <see cref="UseSpares"/> assigns a permit to each (<c>Running</c> = 3, <c>Spare</c>
+/// = 0).</item>
+/// <item>The worker acks a job. A loan covers only one job, so <see cref="ReportToHome"/> returns its permit (<c>Borrowed</c> =
+/// 2). The permit is free only after shard 0 has applied that message in <see cref="ApplyReport"/>, and shard 1 must borrow it
+/// again for another job.</item>
+/// </list>
+/// <c>NamedLimitClusterTests.AWorkerThatPollsAnotherShardGetsJobsOnEveryPoll</c> runs this example.
+/// </example>
 /// <param name="slab">The usage records of <paramref name="uses"/>.</param>
 /// <param name="index">The index of <paramref name="uses"/>, in which the requests of other shards wait.</param>
 internal sealed class PermitLoans(ShardState state, LimitUses uses, RecordSlab slab, OrderedTree index)

@@ -8,6 +8,24 @@ namespace RaftQueue.Runtime;
 /// another request is already in flight. The next permit is then reserved for that queue.
 /// </summary>
 /// <remarks>Only the leader knows the order. See docs/decisions/0041-order-does-not-depend-on-timing.md.</remarks>
+/// <example>
+/// Queues A, B and C share a limit with a concurrency of 1. A has four workers, and B and C have one each. C's worker uses
+/// short polls, so its request is never the oldest. A queue's rank is the sequence number of its latest service, or 0 if it has
+/// had none.
+/// <list type="number">
+/// <item>A job of A ends, which gives A rank 1. The job store offers the free permit to all three queues, which wakes their
+/// waiting requests but reserves nothing.</item>
+/// <item><see cref="RankOf"/> puts B and C before A. B's request is older than C's, so B takes the permit and gets rank
+/// 2.</item>
+/// <item>B's job ends. C has the lowest rank, so it takes the permit, although A's requests are older. A is next.</item>
+/// <item>Suppose that C's worker is between two polls in step 3. A takes the permit instead, and its previous rank, 1, becomes
+/// <see cref="LimitRotation.PassedBelow"/>. C's rank is lower, so C has been passed over.</item>
+/// <item>When C polls again, and has been polling for at least a second, <see cref="ReservedTurns"/> proposes a
+/// <see cref="ReserveTurnCommand"/>. The job store then keeps the next free permit for C, until C takes it or stops polling for
+/// a few seconds.</item>
+/// </list>
+/// <c>NamedLimitClusterTests.QueuesTakeTurnsHoweverManyWorkersTheyHaveAndHoweverLongThosePoll</c> runs steps 1 to 3.
+/// </example>
 internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQueue> waiting)
 {
     /// <summary>The longest time for which a request waits for its queue's turn, even beyond its own wait.</summary>

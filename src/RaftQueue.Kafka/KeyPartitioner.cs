@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.IO.Hashing;
 using System.Text;
 
 namespace RaftQueue.Kafka;
@@ -17,7 +18,7 @@ internal static class KeyPartitioner
         long? hash = partitioner switch
         {
             "murmur2" or "murmur2_random" => Murmur2(bytes) & int.MaxValue,
-            "consistent" or "consistent_random" => Crc32(bytes),
+            "consistent" or "consistent_random" => Crc32.HashToUInt32(bytes),
             "fnv1a" or "fnv1a_random" => Math.Abs(
                 (long)(int)bytes.Aggregate(0x811c9dc5, (hash, next) => (hash ^ next) * 0x01000193)
             ),
@@ -42,18 +43,5 @@ internal static class KeyPartitioner
             hash *= Multiplier;
         hash = (hash ^ (hash >> 13)) * Multiplier;
         return hash ^ (hash >> 15);
-    }
-
-    private static uint Crc32(byte[] key)
-    {
-        uint crc = uint.MaxValue;
-        foreach (byte next in key)
-        {
-            crc ^= next;
-            for (int bit = 0; bit < 8; bit++)
-                crc = (crc >> 1) ^ ((crc & 1) * 0xedb88320);
-        }
-
-        return ~crc;
     }
 }

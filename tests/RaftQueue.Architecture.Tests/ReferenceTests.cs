@@ -32,7 +32,7 @@ public sealed class ReferenceTests
         ["RaftQueue.Import"] = ["StackExchange.Redis"],
         ["RaftQueue.Jobs"] = ["System.IO.Hashing"],
         ["RaftQueue.JobService"] = ["Microsoft.Extensions.Caching.Memory"],
-        ["RaftQueue.Kafka"] = ["Confluent.Kafka", "System.CommandLine"],
+        ["RaftQueue.Kafka"] = ["Confluent.Kafka", "System.CommandLine", "System.IO.Hashing"],
         ["RaftQueue.MessagePack"] = ["DotNext"],
         ["RaftQueue.Outbox.EntityFrameworkCore"] = ["Microsoft.EntityFrameworkCore.Relational"],
         ["RaftQueue.Runtime"] = ["Cronos", "TimeZoneConverter"],

@@ -4,8 +4,8 @@ using System.IO.Pipelines;
 namespace RaftQueue.Lines;
 
 /// <summary>
-/// Reads the lines of a stream as bytes, in batches. Unless full batches are requested, a batch is returned as soon as no more
-/// input is available, so that a slow producer's jobs are enqueued as they arrive.
+/// Reads the lines of a stream as bytes, in batches. Unless full batches are requested, a batch is returned as soon as a read
+/// completes a line, so that a slow producer's jobs are enqueued as they arrive.
 /// </summary>
 internal sealed class LineReader(Stream input, int maxLines, int maxBytes, bool fullBatches)
 {
@@ -23,14 +23,9 @@ internal sealed class LineReader(Stream input, int maxLines, int maxBytes, bool 
     {
         var lines = new List<byte[]>();
         int bytes = 0;
-        while (!_ended)
+        while (!_ended && (lines.Count == 0 || fullBatches))
         {
-            if (lines.Count > 0 && !fullBatches && !_pipe.TryRead(out ReadResult result))
-                return lines;
-            else if (lines.Count == 0 || fullBatches)
-                result = await _pipe.ReadAsync();
-            else
-                result = default;
+            ReadResult result = await _pipe.ReadAsync();
             ReadOnlySequence<byte> buffer = result.Buffer;
             bool isFull = Take(ref buffer, lines, ref bytes);
             if (isFull)

@@ -1,9 +1,8 @@
 using System.Reflection;
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
-using RaftQueue.Client;
 
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Handlers return results, which are written and read with the client's options.</summary>
 public sealed class TypedResultTests

@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using RaftQueue.Extensions.Hosting;
-using RaftQueue.Outbox;
 
 namespace RaftQueue.Client.Tests;
 
@@ -47,24 +46,6 @@ public sealed class OptionsTests
         builder.Services.AddRaftQueue("http://127.0.0.1:1").AddJobHandler<int, Handler>("q", options => options.Concurrency = 1);
         builder.Services.AddJobHandler<int, Handler>("q", options => (options.Concurrency, options.Types) = (9, ["other"]));
         await AssertFailsAsync<OptionsValidationException>(builder, "Concurrency applies to all its handlers");
-    }
-
-    [Fact]
-    public async Task TheOutboxReadsItsSection()
-    {
-        HostApplicationBuilder builder = Builder(("Outbox:Schema", "shop"), ("Outbox:DisableRelay", "true"));
-        builder.Services.AddRaftQueue("http://127.0.0.1:1").AddRaftQueueOutbox();
-        using IHost host = builder.Build();
-        await host.StartAsync(); // A relay would need a data source.
-        Assert.Equal("shop", host.Services.GetRequiredService<JobOutbox>().Schema);
-    }
-
-    [Fact]
-    public async Task AnUnknownOutboxSettingStopsTheHost()
-    {
-        HostApplicationBuilder builder = Builder(("Outbox:Shema", "shop"));
-        builder.Services.AddRaftQueue("http://127.0.0.1:1").AddRaftQueueOutbox();
-        await AssertFailsAsync<OptionsValidationException>(builder, "RaftQueue:Outbox:Shema is not a setting");
     }
 
     [Fact]

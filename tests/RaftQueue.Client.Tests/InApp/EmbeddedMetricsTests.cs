@@ -7,7 +7,7 @@ using OpenTelemetry.Metrics;
 namespace RaftQueue.Client.Tests;
 
 /// <summary>OpenTelemetry also listens to the client's process-wide meter, so these tests run alone.</summary>
-[Collection(nameof(RaftQueue.Testing.Tests.IsolationTests))]
+[Collection(nameof(TelemetryTests))]
 public sealed class EmbeddedMetricsTests
 {
     private const string Jobs = "raftqueue.queue.jobs";

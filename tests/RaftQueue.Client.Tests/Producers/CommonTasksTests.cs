@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using NSubstitute;
-using RaftQueue.Testing;
 
 namespace RaftQueue.Client.Tests;
 

@@ -1,7 +1,4 @@
-using RaftQueue.Client;
-using RaftQueue.Outbox;
-
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 public sealed class EnqueueOptionsTests : QueueFixture
 {
@@ -38,11 +35,6 @@ public sealed class EnqueueOptionsTests : QueueFixture
     [Fact]
     public async Task ASettingThatCannotApplyIsRejected()
     {
-        var outbox = new JobOutbox(Client);
-        await Assert.ThrowsAsync<ArgumentException>(() => outbox.ToTextAsync("work", 1, new() { IdempotencyKey = "a" }));
-        await Assert.ThrowsAsync<ArgumentException>(() =>
-            outbox.ToTextAsync("work", 1, new() { WaitForCapacity = TimeSpan.Zero })
-        );
         await Assert.ThrowsAsync<ArgumentException>(() => Client.EnqueueAsync("work", NewJob.Of(1), new() { Priority = 1 }));
     }
 
@@ -54,7 +46,6 @@ public sealed class EnqueueOptionsTests : QueueFixture
         await Client.EnqueueManyAsync("work", [2], options);
         await Assert.ThrowsAsync<ArgumentException>(() => Client.EnqueueAsync("other", 3, options));
         await Assert.ThrowsAsync<ArgumentException>(() => Client.EnqueueManyAsync("other", [4], options));
-        await Assert.ThrowsAsync<ArgumentException>(() => new JobOutbox(Client).ToTextAsync("other", 5, options));
         Assert.Throws<ArgumentException>(() => new TestJobContext().Then("other", 6, options));
         Assert.Equal([1, 2], Queue.Payloads<int>("work"));
     }

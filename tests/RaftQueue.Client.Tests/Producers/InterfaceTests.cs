@@ -2,7 +2,6 @@ using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using NSubstitute;
-using RaftQueue.Testing;
 
 namespace RaftQueue.Client.Tests;
 

@@ -1,4 +1,4 @@
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Tests that no step that was called is lost silently.</summary>
 public sealed class CalledStepTests : ResumingFixture

@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Tests that a job never acts on an event that was meant for another job or another wait.</summary>
 public sealed class EventRuleTests : ResumingFixture

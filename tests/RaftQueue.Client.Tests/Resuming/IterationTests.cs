@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Tests that the code that a cursor or a finished step skips cannot lose work.</summary>
 public sealed class IterationTests : ResumingFixture

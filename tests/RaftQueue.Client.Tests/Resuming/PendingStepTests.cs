@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Tests the steps that are still pending when the handler continues.</summary>
 public sealed class PendingStepTests : ResumingFixture

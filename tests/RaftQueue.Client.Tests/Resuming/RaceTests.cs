@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Tests that concurrent steps complete in the same order in every run.</summary>
 public sealed class RaceTests : ResumingFixture

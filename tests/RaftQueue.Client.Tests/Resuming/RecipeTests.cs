@@ -1,8 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
-using RaftQueue.Client;
 
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>The recipes of the guide to long jobs. Each test is followed by its handlers.</summary>
 public sealed class RecipeTests : IAsyncLifetime

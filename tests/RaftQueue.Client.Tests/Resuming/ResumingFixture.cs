@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Runs a handler for the job with the payload 0, and retries it at once. Other jobs return their payload.</summary>
 public abstract class ResumingFixture(IJobMiddleware? middleware = null) : QueueFixture(middleware)

@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Tests sleeping, snoozing and rescheduling a job that has steps.</summary>
 public sealed class SleepTests : ResumingFixture

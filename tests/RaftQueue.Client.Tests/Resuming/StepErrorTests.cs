@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Tests that a handler sees only final errors, and sees them again once it has acted on them.</summary>
 public sealed class StepErrorTests : ResumingFixture

@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Tests what middleware and the job's log see of steps.</summary>
 public sealed class StepMiddlewareTests() : ResumingFixture(new ClassifyingMiddleware())

@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Tests the options that make a step's error final.</summary>
 public sealed class StepOptionTests : ResumingFixture

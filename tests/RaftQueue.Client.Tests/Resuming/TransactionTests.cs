@@ -1,6 +1,6 @@
 using System.Transactions;
 
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Tests that work is not stored as finished while a rollback could still undo it.</summary>
 public sealed class TransactionTests : ResumingFixture

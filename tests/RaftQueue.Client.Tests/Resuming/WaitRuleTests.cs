@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Tests that a wait either resumes with its own jobs or fails the job.</summary>
 public sealed class WaitRuleTests : ResumingFixture

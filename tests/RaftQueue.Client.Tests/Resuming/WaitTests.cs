@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>
 /// Tests waits against the real job store. The job with the payload 0 is the parent. A child returns ten times its payload, or

@@ -1,5 +1,3 @@
-using RaftQueue.Testing.Tests;
-
 namespace RaftQueue.Client.Tests.Values;
 
 /// <summary>A setting that was read from a newer server must not be sent back as another one.</summary>

@@ -4,8 +4,6 @@ using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
-using RaftQueue.Testing;
-using RaftQueue.Testing.Tests;
 
 namespace RaftQueue.Client.Tests.Values;
 

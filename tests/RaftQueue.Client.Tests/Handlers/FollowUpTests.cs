@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
-using RaftQueue.Client;
 
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Tests which follow-up jobs a hosted handler enqueues for each possible outcome.</summary>
 public sealed class FollowUpTests

@@ -1,11 +1,8 @@
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.DependencyInjection;
-using RaftQueue.Client;
-using RaftQueue.Outbox;
 
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>The uniqueness, priority and retention that a payload type declares.</summary>
 public sealed class DeclaredUniquenessTests : QueueFixture
@@ -64,16 +61,6 @@ public sealed class DeclaredUniquenessTests : QueueFixture
         JobInfo job = Assert.Single(await Client.Leases.LeaseAsync(new LeaseRequest(["scans"])));
         await Client.Leases.AckAsync(new Ack(job.Lease!.Token!) { Then = [NewJob.Of(new Scan(1)) with { Queue = "scans" }] });
         Assert.Equal([JobState.Succeeded, JobState.Ready], States);
-    }
-
-    [Fact]
-    public async Task AnOutboxRowHasTheSettingsAndAStableKey()
-    {
-        JsonNode row = JsonNode.Parse(await new JobOutbox(Client).ToTextAsync("scans", new Scan(1), new EnqueueOptions()))!;
-        Assert.Equal(
-            "7 60000 90000 11da1d59d55dce06e88024437aafe9b6",
-            $"{row["priority"]} {row["keepMs"]} {row["keepDeadMs"]} {row["unique"]!["key"]}"
-        );
     }
 
     [Fact]

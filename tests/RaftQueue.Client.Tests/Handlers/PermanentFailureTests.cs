@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Tests the failures that no retry can fix, and how a caller sees them.</summary>
 public sealed class PermanentFailureTests : QueueFixture

@@ -1,9 +1,8 @@
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
-using RaftQueue.Client;
 using RaftQueue.Extensions.Hosting;
 
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>Registers the handlers of an assembly in one call.</summary>
 public sealed class HandlerScanningTests

@@ -2,9 +2,8 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
-using RaftQueue.Client;
 
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>The queue and settings that a payload type declares apply to every way of creating its jobs.</summary>
 public sealed class JobOptionsTests : QueueFixture

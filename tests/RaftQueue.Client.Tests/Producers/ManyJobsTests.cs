@@ -1,6 +1,4 @@
-using RaftQueue.Client;
-
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 /// <summary>A list becomes many jobs, and is never mistaken for one.</summary>
 public sealed class ManyJobsTests : QueueFixture

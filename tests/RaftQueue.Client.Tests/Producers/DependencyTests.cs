@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
-using RaftQueue.Client;
 
-namespace RaftQueue.Testing.Tests;
+namespace RaftQueue.Client.Tests;
 
 public sealed class DependencyTests : IDisposable
 {

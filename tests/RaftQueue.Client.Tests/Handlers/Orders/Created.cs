@@ -1,0 +1,3 @@
+namespace RaftQueue.Client.Tests.Orders;
+
+public sealed record Created(int Id);

@@ -1,0 +1,3 @@
+namespace RaftQueue.Client.Tests.Users;
+
+public sealed record Created(int Id);

@@ -1,3 +1,0 @@
-namespace RaftQueue.Testing.Tests.Orders;
-
-public sealed record Created(int Id);

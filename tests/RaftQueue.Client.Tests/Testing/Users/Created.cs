@@ -1,3 +1,0 @@
-namespace RaftQueue.Testing.Tests.Users;
-
-public sealed record Created(int Id);

@@ -6,7 +6,7 @@ import socket
 import tempfile
 import unittest
 from pathlib import Path
-from unittest.mock import patch
+from unittest.mock import create_autospec, patch
 from urllib.parse import urlsplit
 
 from support import DEAD_SERVER, NEVER_AGAIN, PATIENCE_SECONDS, new_name
@@ -30,6 +30,11 @@ class FakeJobTests(unittest.TestCase):
         self.assertEqual([(3, "info", "First"), (3, "warning", "Second")], [(x.attempt, x.level, x.message) for x in job.logs])
         self.assertEqual([FollowUp("mail", {"to": "ada"}, "welcome"), FollowUp("files", b"\xff")], job.follow_ups)
         self.assertEqual((50, 2000), (job.progress, job.follow_ups[0].raw["delayMs"]))
+
+    def test_the_async_methods_of_a_mock_of_a_job_are_awaitable(self):
+        job = create_autospec(raftqueue.RunningJob, instance=True)
+        asyncio.run(job.step_async("charge", print))
+        job.step_async.assert_awaited_once()
 
     def test_the_next_run_resumes_from_the_stored_state(self):
         calls = []

@@ -1,6 +1,9 @@
 """The methods with which a handler calls steps."""
 
+import asyncio
 import functools
+import inspect
+import sys
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, ParamSpec, TypeVar, cast, overload
 
@@ -26,6 +29,11 @@ def must_be_awaited(method: _Method) -> _Method:
                 scope.unstarted.add(coroutine, f"{method.__name__}({name!r})", scope.tick())
         return coroutine
 
+    # The mark lets `unittest.mock` recognize an asynchronous method.
+    if sys.version_info >= (3, 12):
+        inspect.markcoroutinefunction(create)
+    else:
+        vars(create)["_is_coroutine"] = vars(asyncio.coroutines)["_is_coroutine"]
     return cast("_Method", create)
 
 

@@ -4,8 +4,8 @@ using System.Text.Json.Nodes;
 namespace RaftQueue.Init;
 
 /// <summary>
-/// A node's settings file. It names the secrets and certificates by relative paths, so the node must run in the directory that
-/// contains them. The systemd unit in cluster-config loads the same names.
+/// A node's settings file. It names the secrets and certificates by relative paths, so they must stay in the same directory
+/// as the file. The systemd unit in cluster-config loads the same names.
 /// </summary>
 internal sealed class SettingsFile
 {

@@ -62,10 +62,10 @@ public sealed class InitClusterTests : IAsyncLifetime
     private async Task StartAsync(int id)
     {
         Process node = Run.StartIn(
-            _scratch.Path($"cluster/node{id}"),
+            _scratch.Directory,
             "serve",
             "--config",
-            "node.json",
+            $"cluster/node{id}/node.json",
             $"--RaftQueue:DataDirectory={_scratch.Path($"data{id}")}",
             $"--RaftQueue:Http=https://127.0.0.{id}:{_port}",
             $"--RaftQueue:Peer=127.0.0.{id}:{_port + 1}"

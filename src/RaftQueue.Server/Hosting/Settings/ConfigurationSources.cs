@@ -52,19 +52,20 @@ internal static class ConfigurationSources
             }
         }
 
-        var builder = new ConfigurationBuilder();
-        if (file is not null)
-            builder.AddConfiguration(ReadFile(file));
         IConfiguration commandLine = new ConfigurationBuilder().AddCommandLine([.. settings]).Build();
         SettingsReader.RejectUnknownSections(commandLine, "the command line");
+        IConfiguration overrides = new ConfigurationBuilder().AddEnvironmentVariables().AddConfiguration(commandLine).Build();
+        var builder = new ConfigurationBuilder();
+        if (file is not null)
+            builder.AddConfiguration(ReadFile(file, overrides));
         return builder.AddEnvironmentVariables().AddConfiguration(commandLine).Build();
     }
 
-    private static IConfigurationRoot ReadFile(string file)
+    private static IConfigurationRoot ReadFile(string file, IConfiguration overrides)
     {
         string path = Path.GetFullPath(file);
         if (!File.Exists(path))
-            throw new SettingsException($"--config is \"{file}\", but there is no such file.");
+            throw new SettingsException($"--config is \"{path}\", but there is no such file.");
         IConfigurationRoot root;
         try
         {
@@ -81,6 +82,7 @@ internal static class ConfigurationSources
         }
 
         SettingsReader.RejectUnknownSections(root, file);
+        RelativePaths.Resolve(root, path, overrides);
         return root;
     }
 }

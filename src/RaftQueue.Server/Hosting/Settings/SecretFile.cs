@@ -9,8 +9,8 @@ public static class SecretFile
 
     /// <summary>Reads the secret without its surrounding white space.</summary>
     /// <param name="error">
-    /// The problem, as the rest of a sentence that begins with the setting's name. It contains the path only if the path exists,
-    /// because any other value may be the secret itself, entered in the wrong setting.
+    /// The problem, as the rest of a sentence that begins with the setting's name. It contains only the part of the path that
+    /// exists, because the rest may be the secret itself, entered in the wrong setting.
     /// </param>
     public static bool TryRead(string path, [NotNullWhen(true)] out string? secret, [NotNullWhen(false)] out string? error)
     {
@@ -36,8 +36,17 @@ public static class SecretFile
                 Directory.Exists(path) ? $"is \"{path}\", which is a directory; it must be a file that contains the secret."
                 : File.Exists(path) ? $"is \"{path}\", which cannot be read: {exception.Message}"
                 : exception is UnauthorizedAccessException ? "names a file in a directory that this user may not access."
-                : "names a file that does not exist. The value is not shown, in case it is the secret itself.";
+                : $"names a file that does not exist under \"{ExistingAncestorOf(path)}\". "
+                    + "The rest of the path is not shown, in case it is the secret itself.";
             return false;
         }
+    }
+
+    private static string? ExistingAncestorOf(string path)
+    {
+        string? ancestor = Path.IsPathRooted(path) ? path : Path.Combine(Environment.CurrentDirectory, path);
+        while (ancestor is not null && !Directory.Exists(ancestor))
+            ancestor = Path.GetDirectoryName(ancestor);
+        return ancestor;
     }
 }

@@ -64,7 +64,7 @@ compress() { # compress DIRECTORY-IN-WORK
 }
 
 python="${PYTHON:-/usr/bin/python3}"
-wheel="raftqueue-$(sed -E 's/-rc\./rc/' <<<"$version")-py3-none-any.whl" # Python spells 1.0.0-rc.5 as 1.0.0rc5
+wheel="raftqueue-$(sed -E 's/-rc\./rc/' <<<"$version")-py3-none-any.whl" # Python spells 1.1.0-rc.1 as 1.1.0rc1
 
 pack_wheel() { # builds in a copy, because setuptools leaves files in the source tree and would pack stale ones
   mkdir "$work/python"

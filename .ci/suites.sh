@@ -74,7 +74,7 @@ suite release     both     $integration/release/run.sh       packaging README.md
 suite samples     program  $integration/samples/run.sh       samples clients "${client[@]}" src/RaftQueue/{Bench,Commands,Work} \
                                                              docs/use-cases.md tests/benchmarks/durability.sh
 suite smoke       program  $integration/smoke/run.py         "${deployment[@]}"
-suite typescript  program  $integration/typescript/run.sh    clients/typescript docs/{README,guides/typescript}.md "${http[@]}" \
+suite typescript  program  clients/typescript/test/ci.sh     clients/typescript docs/{README,guides/typescript}.md "${http[@]}" \
                                                              samples/import/typescript docs/guides/typescript
 
 suite upgrade     program  $faults/upgrade/run.sh            "${node[@]}"
@@ -92,7 +92,7 @@ suite systemd     program  "$faults/systemd/run.sh$short"    cluster-config/{sys
 suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm docs/operations/kubernetes.md "${deployment[@]}"
 
 suite conformance program  $integration/conformance/run.sh   clients "${client[@]}" "${http[@]}"
-suite python      program  $integration/python/run.sh        {clients,samples,samples/import}/python docs/README.md \
+suite python      program  clients/python/tests/ci.sh        {clients,samples,samples/import}/python docs/README.md \
                                                              docs/guides/python{.md,} "${http[@]}"
 suite gray        program  "$faults/gray/run.sh$short${short:+ --plain}" "${node[@]}" \
   $integration/conformance/{dotnet,python,typescript}

@@ -1,4 +1,4 @@
-// Shared by the tests. run.sh sets RAFTQUEUE_SERVER and RAFTQUEUE_TOKEN for a node with two shards.
+// Shared by the tests. run.mjs sets RAFTQUEUE_SERVER and RAFTQUEUE_TOKEN for a node with two shards.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -141,9 +141,9 @@ export const leaseRequests = (proxy) =>
 
 export const problem = (status, code, more) => ({ status, text: JSON.stringify({ code, detail: code, ...more }) });
 
-/** Runs Node.js in this directory. `exited` resolves to the exit code. */
+/** Runs Node.js in the working directory. `exited` resolves to the exit code. */
 export function startNode(t, args, env = {}) {
-  const child = spawn(process.execPath, args, { cwd: import.meta.dirname, env: { ...process.env, ...env } });
+  const child = spawn(process.execPath, args, { env: { ...process.env, ...env } });
   const run = { child, output: "", exited: once(child, "close").then(([code, signal]) => code ?? signal) };
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (data) => (run.output += data));
   cleanUp(t, () => child.kill("SIGKILL"));

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests the TypeScript client with the libraries in package.json, on a current Node.js. The *.test.mjs files run against one node
-# and PostgreSQL, and can import ./support.mjs of the typescript suite.
+# and PostgreSQL, and can import ./support.mjs of the client's own tests.
 #
 # Usage: run.sh [FILE…], where a FILE is the name of a test file. Needs micromamba, curl and postgresql.
 # Ends with "N passed, N failed".
@@ -40,7 +40,7 @@ publish "$scratch/bin"
 start_dev "$scratch/data" --nodes 1 --token "$RAFTQUEUE_TOKEN"
 
 quietly tests/scripts/typescript-client.sh "$app" || abort "the package builds" "$scratch/output"
-cp -r "$suite"/* tests/integration/typescript/support.mjs docs/guides/typescript/{middleware,types}.md "$app"
+cp -r "$suite"/* clients/typescript/test/support.mjs docs/guides/typescript/{middleware,types}.md "$app"
 start_database postgres $((port + 2)) || abort "PostgreSQL starts" "$scratch/postgres.log"
 
 quietly env -C "$app" node --test --test-concurrency=2 --test-timeout=240000 --test-reporter=spec "${@:-*.test.mjs}"

@@ -9,7 +9,7 @@ suite="$PWD/tests/integration/runtimes"
 app="$scratch/app"
 unset RAFTQUEUE_TOKEN_FILE
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port" RAFTQUEUE_TOKEN="admin-token-of-the-runtimes-suite"
-export PYTHONPATH="$PWD/clients/python/src:$suite:$suite/../python" PYTHONDONTWRITEBYTECODE=1
+export PYTHONPATH="$suite" PYTHONDONTWRITEBYTECODE=1
 export PATH="$scratch/runtimes/node_modules/.bin:$PATH"
 
 on_failure() { tail -n 80 "$scratch/output"; }
@@ -21,7 +21,7 @@ quietly npm install --prefix "$scratch/runtimes" --no-audit --no-fund --prefer-o
 quietly micromamba create -y -q -p "$scratch/python" --override-channels -c conda-forge \
   python=3.14 aiohttp=3.13.5 gevent=25.9.1 eventlet=0.40.4 || abort "micromamba installs Python" "$scratch/output"
 quietly tests/scripts/typescript-client.sh "$app" || abort "the package builds" "$scratch/output"
-cp "$suite"/*.mjs tests/integration/typescript/support.mjs "$app"
+cp "$suite"/*.mjs clients/typescript/test/support.mjs "$app"
 echo '{ "type": "module" }' >"$app/package.json"
 
 publish "$scratch/bin"
@@ -30,5 +30,7 @@ start_dev "$scratch/data" --nodes 1 --token "$RAFTQUEUE_TOKEN"
 for file in workerd workers; do
   check "$file" quietly node --test --test-timeout=240000 --test-reporter=spec "$app/$file.test.mjs"
 done
-check "gevent" quietly timeout 600 "$scratch/python/bin/python" -m unittest test_gevent
+# The Python client's test package starts its own node.
+export RAFTQUEUE_PUBLISHED="$scratch/bin"
+check "gevent" quietly env -C clients/python timeout 600 "$scratch/python/bin/python" -m unittest test_gevent
 finish

@@ -1,7 +1,7 @@
 """A worker whose application applies gevent's patches exits with an explanation."""
 
-from support import api
-from test_command import CommandCase
+from tests.process.test_command import CommandCase
+from tests.support import api
 
 PATCH = "from gevent import monkey; monkey.patch_all()\n"
 

@@ -6,10 +6,9 @@ import sys
 import unittest
 from datetime import UTC, datetime, timedelta, timezone
 
-from support import SERVER, Case, api, new_name, until
-
 import raftqueue
 from raftqueue import Backoff, NewJob, Unique
+from tests.support import SERVER, Case, api, new_name, until
 
 
 class EnqueueTests(Case):

@@ -8,9 +8,8 @@ import socket
 import warnings
 from subprocess import PIPE, STDOUT
 
-from support import DEAD_SERVER, PATIENCE_SECONDS, SERVER, Case, first
-
 import raftqueue
+from tests.support import DEAD_SERVER, PATIENCE_SECONDS, SERVER, Case, first
 
 UNCLOSED_CLIENTS = """
 import asyncio, gc, sys, raftqueue

@@ -8,9 +8,8 @@ import tempfile
 import time
 from unittest.mock import patch
 
-from support import DEAD_SERVER, NEVER_AGAIN, PATIENCE_SECONDS, SERVER, Case, api, first, new_name, until
-
 import raftqueue
+from tests.support import DEAD_SERVER, NEVER_AGAIN, PATIENCE_SECONDS, SERVER, Case, api, first, new_name, until
 
 NO_LEADER = 503, {"code": "no_leader", "detail": "There is no leader."}
 INVALID = 400, {"code": "invalid_request", "detail": "A job is invalid."}

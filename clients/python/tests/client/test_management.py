@@ -4,11 +4,11 @@ from contextlib import aclosing
 from datetime import UTC, datetime, timedelta
 
 from aiohttp import test_utils, web
-from support import NEVER_AGAIN, PATIENCE_SECONDS, SERVER, Case, api, new_name
-from test_openapi import fields_of
 
 import raftqueue
 from raftqueue import Backoff, Rate
+from tests.package.test_openapi import fields_of
+from tests.support import NEVER_AGAIN, PATIENCE_SECONDS, SERVER, Case, api, new_name
 
 
 class ManagementTests(Case):

@@ -6,9 +6,8 @@ import contextvars
 import threading
 from datetime import UTC, datetime
 
-from support import PATIENCE_SECONDS, SERVER, Case, api, new_name, until
-
 import raftqueue
+from tests.support import PATIENCE_SECONDS, SERVER, Case, api, new_name, until
 
 caller = contextvars.ContextVar("caller", default="nobody")
 

@@ -14,10 +14,9 @@ from typing import Literal, NewType, NotRequired, TypedDict
 from uuid import UUID, uuid4
 from zoneinfo import ZoneInfo
 
-from support import PATIENCE_SECONDS, Case, new_name, until
-
 import raftqueue
 from raftqueue.testing import FakeJob
+from tests.support import PATIENCE_SECONDS, Case, new_name, until
 
 NOON = datetime(2030, 1, 2, 12, tzinfo=UTC)
 

@@ -4,10 +4,9 @@ import asyncio
 import socket
 from unittest.mock import patch
 
-from support import PATIENCE_SECONDS, SERVER, Case, first
-
 import raftqueue
 from raftqueue._failover import GrowingTimeout
+from tests.support import PATIENCE_SECONDS, SERVER, Case, first
 
 
 class TimeoutTests(Case):

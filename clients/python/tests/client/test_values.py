@@ -20,14 +20,14 @@ from uuid import UUID
 import hypothesis
 from hypothesis import strategies as st
 from hypothesis.configuration import set_hypothesis_home_dir
-from support import PATIENCE_SECONDS, Case, new_name
 
 import raftqueue
 from raftqueue.outbox import JobOutbox
 from raftqueue.testing import FakeJob
+from tests.support import PATIENCE_SECONDS, Case, new_name
 
 SEED = int(os.environ.get("SEED", random.getrandbits(32)))
-REPLAY = f"Replay: SEED={SEED} tests/integration/python/run.sh test_values"
+REPLAY = f"Replay: SEED={SEED} python -m unittest {__name__}"
 Point = collections.namedtuple("Point", "x y")
 
 

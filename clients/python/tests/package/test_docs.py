@@ -6,9 +6,9 @@ import signal
 from pathlib import Path
 from subprocess import PIPE, STDOUT
 
-from support import PATIENCE_SECONDS, Case, api, until
+from tests.support import PATIENCE_SECONDS, Case, api, until
 
-ROOT = Path(__file__).parents[3]
+ROOT = Path(__file__).parents[4]
 
 
 def examples(path):

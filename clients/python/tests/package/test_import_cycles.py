@@ -6,7 +6,7 @@ from graphlib import TopologicalSorter
 from importlib.util import resolve_name
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[3] / "clients/python/src"
+ROOT = Path(__file__).resolve().parents[4] / "clients/python/src"
 FILES = {".".join(file.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__"): file for file in ROOT.rglob("*.py")}
 
 

@@ -11,7 +11,7 @@ from unittest.mock import patch
 from raftqueue import AsyncClient, Backoff, Unique, _models, _options, _transport
 from raftqueue._management.models import parse_limit, parse_queue
 
-DOCUMENT = Path(__file__).parents[3] / "src/RaftQueue.Server/OpenApi/v1.json"
+DOCUMENT = Path(__file__).parents[4] / "src/RaftQueue.Server/OpenApi/v1.json"
 SCHEMAS = json.loads(DOCUMENT.read_text(encoding="utf-8"))["components"]["schemas"]
 
 # These fields of a job have no attribute. They are available in `Job.raw`.

@@ -9,10 +9,9 @@ from pathlib import Path
 from unittest.mock import create_autospec, patch
 from urllib.parse import urlsplit
 
-from support import DEAD_SERVER, NEVER_AGAIN, PATIENCE_SECONDS, new_name
-
 import raftqueue
 from raftqueue.testing import FakeJob, FollowUp, LocalNode
+from tests.support import DEAD_SERVER, NEVER_AGAIN, PATIENCE_SECONDS, new_name
 
 
 class FakeJobTests(unittest.TestCase):

@@ -10,7 +10,7 @@ import tomllib
 from pathlib import Path
 from subprocess import PIPE, STDOUT
 
-from support import PATIENCE_SECONDS, Case, api, until
+from tests.support import PATIENCE_SECONDS, Case, api, until
 
 APPLICATION = """
 import os, pathlib, sys, time, raftqueue
@@ -168,7 +168,7 @@ class SupervisorTests(CommandCase):
         self.assertIn("--processes 0", (await self.death(await self.enqueue("debug", max_attempts=1))).error)
 
     async def test_the_console_script_imports_from_the_current_directory(self):
-        project = tomllib.loads((Path(__file__).parents[3] / "clients/python/pyproject.toml").read_text())["project"]
+        project = tomllib.loads((Path(__file__).parents[4] / "clients/python/pyproject.toml").read_text())["project"]
         module, function = project["scripts"]["raftqueue-worker"].split(":")
         script = f"import sys; sys.path.remove(''); from {module} import {function}; {function}()"
         await self.start_python("worker = 7", "-c", script, "app:worker")

@@ -8,9 +8,8 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from subprocess import PIPE, STDOUT
 
-from support import DEAD_SERVER, PATIENCE_SECONDS, SERVER, Case, api, first, until
-
 import raftqueue
+from tests.support import DEAD_SERVER, PATIENCE_SECONDS, SERVER, Case, api, first, until
 
 FORKING_PRODUCER = """
 import atexit, os, sys, threading, raftqueue

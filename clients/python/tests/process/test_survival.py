@@ -4,10 +4,9 @@ import asyncio
 import os
 import signal
 
-from support import api, until
-from test_command import CommandCase
-
 import raftqueue
+from tests.process.test_command import CommandCase
+from tests.support import api, until
 
 AT_ONCE = raftqueue.Backoff("fixed", base=0.01)
 

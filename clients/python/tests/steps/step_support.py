@@ -1,8 +1,7 @@
 """Helpers for tests that compare the effects of a handler's steps."""
 
-from support import Case, api, new_name
-
 import raftqueue
+from tests.support import Case, api, new_name
 
 AT_ONCE = raftqueue.Backoff("fixed", base=0.001)
 

@@ -6,10 +6,9 @@ import threading
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from unittest import mock
 
-from step_support import StepCase
-from support import api, new_name, until
-
 from raftqueue import PermanentError, Snooze, StepError, Worker
+from tests.steps.step_support import StepCase
+from tests.support import api, new_name, until
 
 
 def lines_of(job_id, level):

@@ -3,10 +3,9 @@
 import asyncio
 import contextlib
 
-from step_support import StepCase
-
 from raftqueue import NewJob, PermanentError, Snooze, StepError
 from raftqueue.testing import FakeJob
+from tests.steps.step_support import StepCase
 
 
 class PendingStepTests(StepCase):

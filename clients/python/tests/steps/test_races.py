@@ -2,10 +2,9 @@
 
 import asyncio
 
-from step_support import StepCase
-
 from raftqueue import PermanentError, StepError
 from raftqueue.testing import FakeJob
+from tests.steps.step_support import StepCase
 
 
 async def race(*branches, cancel=False):

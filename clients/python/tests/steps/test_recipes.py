@@ -2,9 +2,8 @@
 
 from datetime import timedelta
 
-from support import Case, until
-
 import raftqueue
+from tests.support import Case, until
 
 
 class RecipeTests(Case):

@@ -3,12 +3,11 @@
 import contextlib
 from datetime import timedelta
 
-from step_support import StepCase
-from support import api, new_name, until
-
 import raftqueue
 from raftqueue import PermanentError, Reschedule, Snooze, StepError
 from raftqueue.testing import FakeJob
+from tests.steps.step_support import StepCase
+from tests.support import api, new_name, until
 
 
 class SleepTests(StepCase):

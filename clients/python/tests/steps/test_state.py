@@ -3,12 +3,11 @@
 import asyncio
 from unittest import mock
 
-from step_support import StepCase
-from support import PATIENCE_SECONDS, api, new_name, until
-
 from raftqueue import PermanentError
 from raftqueue._leasing.lease_keeper import LeaseKeeper
 from raftqueue.testing import FakeJob
+from tests.steps.step_support import StepCase
+from tests.support import PATIENCE_SECONDS, api, new_name, until
 
 
 def has_state(request):

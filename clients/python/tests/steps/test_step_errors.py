@@ -6,10 +6,9 @@ import math
 import re
 import time
 
-from step_support import StepCase
-from support import api
-
 from raftqueue import JobSuspended, Middleware, NewJob, PermanentError, RetryError, StepError
+from tests.steps.step_support import StepCase
+from tests.support import api
 
 
 class CardDeclined(LookupError):

@@ -4,10 +4,9 @@ import asyncio
 import contextlib
 import time
 
-from step_support import AT_ONCE
-from support import NEVER_AGAIN, PATIENCE_SECONDS, Case, api, first, new_name, until
-
 import raftqueue
+from tests.steps.step_support import AT_ONCE
+from tests.support import NEVER_AGAIN, PATIENCE_SECONDS, Case, api, first, new_name, until
 
 
 def stored(job_id):

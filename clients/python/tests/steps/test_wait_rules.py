@@ -6,10 +6,9 @@ import hashlib
 import itertools
 from concurrent.futures import ThreadPoolExecutor
 
-from support import NEVER_AGAIN, Case, api, new_name
-
 import raftqueue
 from raftqueue import NewJob
+from tests.support import NEVER_AGAIN, Case, api, new_name
 
 
 def children(*rows):

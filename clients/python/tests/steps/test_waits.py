@@ -4,10 +4,9 @@ import asyncio
 import contextlib
 from datetime import timedelta
 
-from support import NEVER_AGAIN, SERVER, Case, api, first, new_name, new_name_in_shard_of, until
-
 import raftqueue
 from raftqueue import NewJob
+from tests.support import NEVER_AGAIN, SERVER, Case, api, first, new_name, new_name_in_shard_of, until
 
 
 class FanOutTests(Case):

@@ -3,10 +3,9 @@
 import asyncio
 from unittest import mock
 
-from support import PATIENCE_SECONDS, Case, until
-
 import raftqueue
 from raftqueue._leasing.lease_keeper import LeaseKeeper
+from tests.support import PATIENCE_SECONDS, Case, until
 
 
 class AbandoningTests(Case):

@@ -4,9 +4,8 @@ import asyncio
 import concurrent.futures
 import threading
 
-from support import NEVER_AGAIN, Case, api, new_name, until
-
 import raftqueue
+from tests.support import NEVER_AGAIN, Case, api, new_name, until
 
 
 class BatchTests(Case):

@@ -5,11 +5,10 @@ import contextlib
 import itertools
 from subprocess import PIPE
 
-from support import DEAD_SERVER, NEVER_AGAIN, PATIENCE_SECONDS, SERVER, Case, api, new_name, until
-from test_docs import examples
-
 import raftqueue
 from raftqueue.testing import FakeJob
+from tests.package.test_docs import examples
+from tests.support import DEAD_SERVER, NEVER_AGAIN, PATIENCE_SECONDS, SERVER, Case, api, new_name, until
 
 
 class FailureTests(Case):

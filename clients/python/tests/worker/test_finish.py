@@ -2,9 +2,8 @@
 
 import asyncio
 
-from support import NEVER_AGAIN, Case, api, carried, new_name, until
-
 import raftqueue
+from tests.support import NEVER_AGAIN, Case, api, carried, new_name, until
 
 
 def once_with_finish(action):

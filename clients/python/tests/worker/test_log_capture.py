@@ -3,7 +3,7 @@
 import logging
 import logging.handlers
 
-from support import Case, new_name
+from tests.support import Case, new_name
 
 
 class LogCaptureTests(Case):

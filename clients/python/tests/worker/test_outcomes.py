@@ -4,9 +4,8 @@ import asyncio
 import contextlib
 import threading
 
-from support import NEVER_AGAIN, Case, api, first, new_name, until
-
 import raftqueue
+from tests.support import NEVER_AGAIN, Case, api, first, new_name, until
 
 
 class OutcomeTests(Case):

@@ -6,9 +6,8 @@ With one slot, a worker's first request leases one job. If its handler is fast, 
 import asyncio
 import time
 
-from support import Case, api, carried, new_name, until
-
 import raftqueue
+from tests.support import Case, api, carried, new_name, until
 
 BUSY = "The worker prefetched the job, but its handlers were busy."
 TOO_MANY = 400, {"code": "invalid_request", "errors": [{"pointer": "/prefetch", "detail": "Too many jobs."}]}

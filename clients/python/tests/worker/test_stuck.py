@@ -5,9 +5,8 @@ import contextlib
 import threading
 from unittest import mock
 
-from support import Case, until
-
 import raftqueue
+from tests.support import Case, until
 
 
 class StuckHandlerTests(Case):

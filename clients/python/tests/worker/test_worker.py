@@ -9,9 +9,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
-from support import NEVER_AGAIN, Case, api, carried, new_name, until
-
 import raftqueue
+from tests.support import NEVER_AGAIN, Case, api, carried, new_name, until
 
 app_logger = logging.getLogger("app")
 app_logger.setLevel(logging.DEBUG)

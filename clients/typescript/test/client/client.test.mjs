@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { JobCancelledError, JobDeadError, PermanentError, RaftQueue, RequestFailedError, WaitTimeoutError } from "raftqueue";
-import { api, client, createToken, jobsIn, jobWhere, startProxy, startWorker, uniqueName, until } from "./support.mjs";
+import { api, client, createToken, jobsIn, jobWhere, startProxy, startWorker, uniqueName, until } from "../support.mjs";
 
 describe("jobs", { concurrency: true }, () => {
   test("a job is stored with its options, and can be cancelled", async () => {

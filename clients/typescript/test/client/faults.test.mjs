@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { OutcomeUnknownError, RaftQueue, RequestFailedError } from "raftqueue";
-import { aborted, client, deadServer, gate, jobsIn, problem, server, startProxy, startWorker } from "./support.mjs";
-import { createToken, jobWhere, uniqueName, until } from "./support.mjs";
+import { aborted, client, deadServer, gate, jobsIn, problem, server, startProxy, startWorker } from "../support.mjs";
+import { createToken, jobWhere, uniqueName, until } from "../support.mjs";
 
 /** Returns an interceptor that lets the node apply the first matching request, and drops its response. */
 function loseFirstResponse(matches) {

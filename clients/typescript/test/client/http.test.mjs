@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import { createServer as createTcpServer } from "node:net";
 import { describe, test } from "node:test";
 import { OutcomeUnknownError, RaftQueue, RequestFailedError } from "raftqueue";
-import { deadServer } from "./support.mjs";
+import { deadServer } from "../support.mjs";
 
 /** Starts a server, and returns its host and its connections. */
 async function listen(t, server) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { PermanentError } from "raftqueue";
-import { api, client, runJob, uniqueName, until } from "./support.mjs";
+import { api, client, runJob, uniqueName, until } from "../support.mjs";
 
 async function collect(items, select) {
   const selected = [];

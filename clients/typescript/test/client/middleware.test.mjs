@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describe, test } from "node:test";
 import { batchHandler, PermanentError, RaftQueue } from "raftqueue";
-import { aborted, client, gate, jobsIn, runJob, startWorker, uniqueName, until } from "./support.mjs";
+import { aborted, client, gate, jobsIn, runJob, startWorker, uniqueName, until } from "../support.mjs";
 
 const clientWith = (options) => new RaftQueue({ requestTimeoutMs: 60_000, retryForMs: 60_000, ...options });
 

@@ -6,7 +6,7 @@ import fc from "fast-check";
 import { PermanentError, RaftQueue } from "raftqueue";
 import { JobOutbox } from "raftqueue/outbox";
 import { testJob } from "raftqueue/testing";
-import { assertRejected, client, runJob, server, startWorker, uniqueName } from "./support.mjs";
+import { assertRejected, client, runJob, server, startWorker, uniqueName } from "../support.mjs";
 
 class Money {
   currency = "EUR";
@@ -68,7 +68,7 @@ async function forAll(values, onRejected) {
     }
   });
   await fc.assert(property, { seed, numRuns: 300 }).catch((cause) => {
-    throw new Error(`Replay: SEED=${seed} tests/integration/typescript/run.sh`, { cause });
+    throw new Error(`Replay: SEED=${seed} npm test -- test/client/values.test.mjs`, { cause });
   });
 }
 

@@ -1,7 +1,10 @@
-// Fails if the given TypeScript files, or those that they import, have an import cycle. Imports of types count too.
+// Imports of types count too.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
+import { test } from "node:test";
+import { typeScriptFilesIn } from "../setup/application.mjs";
+import { packageRoot } from "../setup/paths.mjs";
 
 const checked = new Set();
 
@@ -13,6 +16,8 @@ function visit(file, importers) {
     visit(resolve(file, "..", `${path}.ts`), [...importers, file]);
 }
 
-const roots = process.argv.slice(2);
-for (const file of roots) visit(resolve(file), []);
-assert(checked.size > roots.length, "No imports were found.");
+test("the modules have no import cycles", () => {
+  const roots = typeScriptFilesIn(`${packageRoot}/src`);
+  for (const file of roots) visit(resolve(file), []);
+  assert(checked.size > roots.length, "No imports were found.");
+});

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:https";
 import { describe, test } from "node:test";
-import { client, jobWhere, startNode, startProxy, uniqueName, until } from "./support.mjs";
+import { client, jobWhere, startNode, startProxy, uniqueName, until } from "../support.mjs";
 
 const startScript = (t, script, env) =>
   startNode(t, ["--input-type=module", "-e", `import { RaftQueue } from "raftqueue"; ${script}`], env);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { batchHandler, PermanentError, RaftQueue } from "raftqueue";
 import { runDueJobs, testJob } from "raftqueue/testing";
-import { client, uniqueName } from "./support.mjs";
+import { client, uniqueName } from "../support.mjs";
 
 describe("a test job", () => {
   test("has the fields of a real job, unless they are given", async () => {

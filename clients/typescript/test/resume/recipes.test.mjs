@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PermanentError } from "raftqueue";
 import { runDueJobs } from "raftqueue/testing";
-import { client, uniqueName } from "./support.mjs";
+import { client, uniqueName } from "../support.mjs";
 
 const DAY_MS = 86_400_000;
 const logger = { warn() {}, error() {} };

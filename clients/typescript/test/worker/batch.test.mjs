@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { batchHandler, JobCancelledError, PermanentError, RetryAfterError } from "raftqueue";
-import { aborted, client, gate, jobsIn, jobWhere, startWorker, uniqueName, until } from "./support.mjs";
+import { aborted, client, gate, jobsIn, jobWhere, startWorker, uniqueName, until } from "../support.mjs";
 
 /** Enqueues jobs into a new queue, and starts a worker with a batch handler. `calls` has the ids of each call. */
 async function runBatches(t, specs, handle, batchOptions, options = {}) {

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { PermanentError, RaftQueue } from "raftqueue";
 import { testJob } from "raftqueue/testing";
-import { api, client, jobsIn, jobWhere, startNode, startWorker, uniqueName, until } from "./support.mjs";
+import { api, client, jobsIn, jobWhere, startNode, startWorker, uniqueName, until } from "../support.mjs";
 
 const finished = (id) => jobWhere(id, (job) => job.finishedAt);
 
@@ -110,7 +110,7 @@ test("the listener of the guide reports failures from before and after its start
   const queue = uniqueName();
   await client.putQueue(queue, { deadLetterQueue: uniqueName() });
   const before = await failInEveryWay(queue);
-  const code = readFileSync(`${import.meta.dirname}/failures.js`, "utf8").replaceAll("mail", queue);
+  const code = readFileSync("failures.js", "utf8").replaceAll("mail", queue);
   const listener = startNode(t, ["--input-type=module", "-e", code]);
   const isReported = (id) => listener.output.includes(`${id} failed`);
   await until(() => before.failed.every(isReported));

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { PermanentError } from "raftqueue";
-import { aborted, client, gate, jobWhere, leaseRequests, problem, startProxy, startWorker } from "./support.mjs";
-import { uniqueName, until } from "./support.mjs";
+import { aborted, client, gate, jobWhere, leaseRequests, problem, startProxy, startWorker } from "../support.mjs";
+import { uniqueName, until } from "../support.mjs";
 
 const hasFinish = ({ body }) => body.includes('"finish"');
 const separateAcks = (proxy) => proxy.requests.filter(({ path }) => path.endsWith("/ack"));

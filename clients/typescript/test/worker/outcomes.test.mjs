@@ -1,7 +1,7 @@
 // What the worker does with the response to an outcome, and with a second lease of a running job.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { api, assertRejected, client, gate, jobWhere, problem, runJob, startProxy, startWorker, until } from "./support.mjs";
+import { api, assertRejected, client, gate, jobWhere, problem, runJob, startProxy, startWorker, until } from "../support.mjs";
 
 /** Makes the worker send its acks separately, and replaces the response to the first. */
 function interceptAck(t, response) {

@@ -2,8 +2,8 @@
 // that the load of the machine does not affect the worker's decisions. They therefore run one at a time.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { aborted, client, gate, jobsIn, jobWhere, leaseRequests, problem, startProxy, startWorker } from "./support.mjs";
-import { uniqueName, until } from "./support.mjs";
+import { aborted, client, gate, jobsIn, jobWhere, leaseRequests, problem, startProxy, startWorker } from "../support.mjs";
+import { uniqueName, until } from "../support.mjs";
 
 let now = 0;
 performance.now = () => now;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { describe, test } from "node:test";
-import { aborted, api, client, gate, jobsIn, runJob, uniqueName, until } from "./support.mjs";
+import { aborted, api, client, gate, jobsIn, runJob, uniqueName, until } from "../support.mjs";
 
 const WORKER = `
   import { batchHandler, RaftQueue } from "raftqueue";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { JobCancelledError, JobDeadError, RaftQueue, RetryAfterError } from "raftqueue";
-import { aborted, api, client, createToken, gate, jobsIn, jobWhere, startProxy, startWorker } from "./support.mjs";
-import { leaseRequests, problem, uniqueName, until } from "./support.mjs";
+import { aborted, api, client, createToken, gate, jobsIn, jobWhere, startProxy, startWorker } from "../support.mjs";
+import { leaseRequests, problem, uniqueName, until } from "../support.mjs";
 
 /** Enqueues one job into a new queue, and starts a worker whose only handler is `run`. */
 async function runJob(t, run, job = {}, options = {}) {

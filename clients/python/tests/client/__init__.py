@@ -1,0 +1,1 @@
+"""Enqueuing, managing and connecting."""

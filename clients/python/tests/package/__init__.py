@@ -1,0 +1,1 @@
+"""Types, documentation, structure and the tools for testing."""

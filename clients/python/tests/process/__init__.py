@@ -1,0 +1,1 @@
+"""Clients and workers in processes of their own."""

@@ -1,0 +1,1 @@
+"""Jobs that resume: steps, cursors, sleeps and waits."""

@@ -1,0 +1,1 @@
+"""Handlers, leases and outcomes."""

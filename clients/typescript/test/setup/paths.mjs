@@ -1,0 +1,4 @@
+import { resolve } from "node:path";
+
+export const packageRoot = resolve(import.meta.dirname, "../..");
+export const repository = resolve(packageRoot, "../..");

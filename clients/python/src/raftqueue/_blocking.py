@@ -84,7 +84,8 @@ class BlockingConnection:
         self._connect_timeout = connect_timeout
         self._process_id = 0
         self._responded_at = 0.0
-        weakref.finalize(self, self._http.close).atexit = False
+        finalizer: Any = weakref.finalize(self, self._http.close)  # Some versions of mypy reject an assignment to atexit.
+        finalizer.atexit = False
 
     @contextlib.contextmanager
     def exchange(

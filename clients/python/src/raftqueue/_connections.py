@@ -127,7 +127,7 @@ class Connections:
         self._idle: list[_Connection] = []
         self._max_idle = _SLOTS
         self._responded_at = -math.inf
-        self._finalizer: weakref.finalize | None = None
+        self._finalizer: Any = None  # The stubs of weakref.finalize differ between versions of mypy.
 
     async def send(
         self, request: Request, timeout_seconds: float, wait_seconds: float, watch: NodeWatch | None
@@ -195,8 +195,9 @@ class Connections:
                 return connection
             connection.abort()
         if self._finalizer is None:
-            self._finalizer = weakref.finalize(self, _abort_later, asyncio.get_running_loop(), self._idle)
-            self._finalizer.atexit = False
+            finalizer: Any = weakref.finalize(self, _abort_later, asyncio.get_running_loop(), self._idle)
+            finalizer.atexit = False
+            self._finalizer = finalizer
         return _Connection(self._tls)
 
 

@@ -133,7 +133,7 @@ class StepCalls:
     def _raise_if_interrupted(self, call: Call, error: BaseException | None) -> None:
         """A body may end early because it saw `job.cancelled` or caught the error that ends the run."""
         control = self._control
-        if error is not None and error is control.failure:
+        if error is control.failure and error is not None:
             control.interrupt(error)
         is_cancelled = control.run.is_cancelled or call.body.is_abandoned or call.scope.is_cancelled
         if is_cancelled or call.body.is_interrupted or (error is not None and control.failure):

@@ -102,6 +102,7 @@ class Converters:
     def fields(self, hints: Mapping[str, Any], required: Collection[str], others: Convert | None = None) -> Convert:
         """Returns a function that converts a dictionary with these keys, and with any further ones if `others` is set."""
         converters: dict[str, Any] = {name: self.of(hint) for name, hint in hints.items()}
+        fallback: Any = others  # It is not None if there is a further key.
 
         def convert(value: Any) -> Any:
             _expect(isinstance(value, dict), "an object", value)
@@ -110,7 +111,7 @@ class Converters:
                 raise MismatchError("a value is required", (missing[0],))
             if others is None and (unknown := [name for name in value if name not in converters]):
                 raise MismatchError("the name is unknown", (unknown[0],))
-            return {name: _at(name, converters.get(name, others), item) for name, item in value.items()}
+            return {name: _at(name, converters.get(name, fallback), item) for name, item in value.items()}
 
         return convert
 

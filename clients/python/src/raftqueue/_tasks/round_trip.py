@@ -79,6 +79,6 @@ def _is_equal(sent: Any, received: Any) -> bool:
     if isinstance(sent, Decimal) and isinstance(received, Decimal) and sent.is_nan():
         return received.is_nan()
     cls: Any = type(sent)
-    if cls is type(received) and cls.__eq__ is object.__eq__:  # A custom type in a model may have no equality.
+    if cls.__eq__ is object.__eq__ and cls is type(received):  # A custom type in a model may have no equality.
         return find_difference(getattr(sent, "__dict__", None), getattr(received, "__dict__", None)) is None
     return (sent == received) is not False  # An array compares by element, and has no truth value.

@@ -16,7 +16,9 @@ SOURCE = str(server.REPOSITORY / "clients/python/src")
 sys.path.insert(0, SOURCE)
 os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [SOURCE, os.environ.get("PYTHONPATH")]))
 
-os.environ["RAFTQUEUE_EXECUTABLE"] = server.find_or_build()
-os.environ["RAFTQUEUE_SERVER"] = server.start(os.environ["RAFTQUEUE_EXECUTABLE"])
+PROGRAM = server.find_or_build()
+os.environ["PATH"] = os.pathsep.join([os.path.dirname(PROGRAM), *os.get_exec_path()])
+os.environ["RAFTQUEUE_SERVER"] = server.start(PROGRAM)
 os.environ["RAFTQUEUE_TOKEN"] = server.TOKEN
+os.environ.pop("RAFTQUEUE_EXECUTABLE", None)
 os.environ.pop("RAFTQUEUE_TOKEN_FILE", None)

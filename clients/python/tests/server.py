@@ -19,7 +19,7 @@ START_TIMEOUT_SECONDS = 120
 ADVICE = "Install the .NET 10 SDK, or set RAFTQUEUE_PUBLISHED to a directory that contains the raftqueue program."
 
 
-def find_or_build():
+def find_or_build() -> str:
     """Returns the path of the program."""
     directory = os.environ.get("RAFTQUEUE_PUBLISHED") or build()
     if (program := shutil.which("raftqueue", path=directory)) is None:
@@ -27,7 +27,7 @@ def find_or_build():
     return os.path.abspath(program)
 
 
-def build():
+def build() -> str:
     if shutil.which("dotnet") is None:
         raise FileNotFoundError(f"The tests need a server, but dotnet was not found. {ADVICE}")
     print("Building the server...", file=sys.stderr)
@@ -35,12 +35,12 @@ def build():
     result = subprocess.run(command, cwd=REPOSITORY, env=os.environ | {"DOTNET_NOLOGO": "1"}, stdout=subprocess.PIPE)
     if result.returncode != 0:
         raise RuntimeError(f"The server could not be built. {ADVICE}")
-    properties = json.loads(result.stdout)["Properties"]
+    properties: dict[str, str] = json.loads(result.stdout)["Properties"]
     os.environ["DOTNET_ROOT"] = properties["NetCoreRoot"]  # The program does not search the PATH for its runtime.
     return properties["TargetDir"]
 
 
-def start(program):
+def start(program: str) -> str:
     """Starts a node that runs until this process exits, and returns its address."""
     directory = Path(tempfile.mkdtemp(prefix="raftqueue-"))
     atexit.register(shutil.rmtree, directory)
@@ -53,7 +53,7 @@ def start(program):
     # These variables would override the file, and could name the data directory of a real node.
     environment = {name: value for name, value in os.environ.items() if not name.lower().startswith("raftqueue")}
     with (directory / "node.log").open("wb") as log:
-        command = [program, "serve", "--config", directory / "node.json", "--stop-with-input"]
+        command = [program, "serve", "--config", str(directory / "node.json"), "--stop-with-input"]
         node = subprocess.Popen(command, env=environment, stdin=subprocess.PIPE, stdout=log, stderr=log)
     atexit.register(node.communicate)  # Closes the node's input, and waits for it to exit.
 
@@ -66,7 +66,7 @@ def start(program):
     return member["Http"]
 
 
-def is_ready(port):
+def is_ready(port: int) -> bool:
     try:
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=5)) as connection:
             connection.request("GET", "/healthz/ready")

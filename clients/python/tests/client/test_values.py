@@ -90,7 +90,7 @@ def task_of(hint, receive=None):
     def function(member: hint):
         receive(member)
 
-    return raftqueue.task("unused")(function)
+    return raftqueue.task("values")(function)
 
 
 class PropertyTests(unittest.TestCase):
@@ -148,7 +148,7 @@ class WritePathTests(Case):
             "event result": lambda value: client.complete_job("none", value),
             "outbox": lambda value: JobOutbox().enqueue(MagicMock(), self.queue, value),
             "argument": task_of(Any).bind,
-            "task result": lambda value: raftqueue.task("unused")(lambda: value).handle(FakeJob()),
+            "task result": lambda value: raftqueue.task("values")(lambda: value).handle(FakeJob()),
             "fake": FakeJob,
             "progress": lambda value: FakeJob().set_progress(value),
             "follow-up": lambda value: FakeJob().then(self.queue, value),

@@ -15,6 +15,7 @@ class TypeTests(unittest.TestCase):
         command += ["--exclude", "/(django|otel)/"]
         # Debian's mypy still treats typed keyword arguments (PEP 692) as experimental.
         command += ["--enable-incomplete-feature", "Unpack"]
-        command += ["clients/python/src", "samples/python", "samples/import/python", "clients/python/tests/typecheck"]
+        command += ["clients/python/src", "samples/python", "samples/import/python"]
+        command += ["clients/python/tests/package/typed_usage.py"]
         result = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True)
         self.assertEqual(0, result.returncode, result.stdout + result.stderr)

@@ -233,3 +233,48 @@ class CalledStepTests(StepCase):
         with self.assertLogs("raftqueue", "ERROR") as logs:
             await self.death(await self.begin(lambda job: self.step(job, "a", OSError(), OSError()), max_attempts=2))
         self.assertIn("is dead (attempt 2).", logs.output[-1])
+
+    async def test_a_task_group_with_a_semaphore_can_compensate(self):
+        async def handle(job):
+            semaphore = asyncio.Semaphore(2)
+
+            async def limited(call, *arguments):
+                async with semaphore:
+                    await call(*arguments)
+
+            try:
+                async with asyncio.TaskGroup() as group:
+                    group.create_task(limited(job.step_async, "slow", asyncio.Event().wait))
+                    group.create_task(limited(self.step_async, job, "ship", PermanentError("no address")))
+                    group.create_task(limited(self.step_async, job, "queued"))
+            except* StepError:
+                await self.step_async(job, "undo", OSError())
+
+        await self.result(await self.begin(handle))
+        self.assertEqual(["ship", "undo", "undo"], self.effects)
+
+    async def test_a_final_error_may_skip_the_calls_that_were_created_before_it(self):
+        async def handle(job):
+            calls = [self.step_async(job, "ship", PermanentError("no address")), self.step_async(job, "skipped")]
+            self.addCleanup(calls[1].close)
+            try:
+                for call in calls:
+                    await call
+            except StepError:
+                await self.step_async(job, "undo")
+
+        await self.result(await self.begin(handle))
+        self.assertEqual(["ship", "undo"], self.effects)
+
+    async def test_compensation_follows_the_retry_of_a_gathered_step(self):
+        async def handle(job):
+            calls = self.step_async(job, "ship", PermanentError("no address")), self.step_async(job, "charge", OSError())
+            try:
+                for result in await asyncio.gather(*calls, return_exceptions=True):
+                    if isinstance(result, BaseException):
+                        raise result
+            except StepError:
+                await self.step_async(job, "refund")
+
+        await self.result(await self.begin(handle))
+        self.assertEqual(["ship", "charge", "charge", "refund"], self.effects)

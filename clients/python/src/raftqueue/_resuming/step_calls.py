@@ -72,6 +72,7 @@ class StepCalls:
         if call.failure is None:
             return self._convert(call, call.result.load, call.value)
         with self._control.lock:
+            call.scope.unstarted.clear()  # The error may keep correct code from reaching their `await`.
             raise self._failures.deliver(call, call.failure)
 
     def end_body(self, call: Call) -> list[Call]:

@@ -60,7 +60,8 @@ class Steps:
                     control.suspend_if_stopping()
         except asyncio.CancelledError:
             # Later runs repeat a cancellation that an outcome has caused, but not one by a timer.
-            if not (call.is_overtaken and gate.is_reacting):
+            # That outcome may also have caused the call itself, by releasing a semaphore.
+            if not (gate.is_reacting and (call.is_overtaken or not call.started_at)):
                 call.scope.cancelled = call.key
             if call.task and not call.task.done():
                 if not call.is_shielded or call.scope.is_cancelled or control.run.is_cancelled:

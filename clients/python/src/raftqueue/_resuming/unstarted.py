@@ -24,6 +24,9 @@ class UnstartedCalls:
     def add(self, coroutine: Coroutine[Any, Any, Any], text: str, tick: int) -> None:
         self._calls.append(_Created(coroutine, text, tick))
 
+    def clear(self) -> None:
+        self._calls.clear()
+
     def find(self, since: int = 0) -> str | None:
         """Returns a call after a tick whose coroutine has not been started, closed or cancelled."""
         self._calls = [call for call in self._calls if inspect.getcoroutinestate(call.coroutine) == inspect.CORO_CREATED]

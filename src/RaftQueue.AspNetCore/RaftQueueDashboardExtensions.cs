@@ -25,7 +25,7 @@ public static class RaftQueueDashboardExtensions
         [StringSyntax("Route")] string pattern
     ) => endpoints.MapRaftQueueDashboard(pattern, static _ => { });
 
-    /// <inheritdoc cref="MapRaftQueueDashboard(IEndpointRouteBuilder, string)"/>
+    /// <inheritdoc cref="MapRaftQueueDashboard(IEndpointRouteBuilder, string)" path="/summary|/returns"/>
     /// <param name="endpoints">The application, or a route group.</param>
     /// <param name="pattern">The dashboard's path.</param>
     /// <param name="configure">Changes the options of this dashboard.</param>

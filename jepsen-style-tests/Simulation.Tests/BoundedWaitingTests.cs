@@ -17,6 +17,7 @@ public sealed class BoundedWaitingTests
     [InlineData(227209019029169)] // A backlog of a higher priority that reserves and uses every permit of a slow rate.
     [InlineData(218596504827325)] // A queue whose last offer was made under the previous leader.
     [InlineData(128402855879035)] // A backlog of a higher priority that uses all of its queue's turns.
+    [InlineData(123900109597473)] // A backlog of a higher priority that occupies its queue's only worker.
     public void NoJobStarves(ulong replay) => Assert.Null(WaitingProperty.FindFailure(replay));
 
     [Fact]
@@ -71,6 +72,27 @@ public sealed class BoundedWaitingTests
             {
                 checker.Start(1 + (i % 3), worker, new HashSet<int> { 0 }, nowMs: i * 3_000);
                 checker.Finish(1 + (i % 3));
+            }
+        });
+        Assert.Equal(isAllowed ? null : typeof(PropertyViolatedException), violation?.GetType());
+    }
+
+    [Theory]
+    [InlineData(9, false, true)]
+    [InlineData(9, true, false)]
+    [InlineData(0, false, false)]
+    public void AQueueMissesItsTurnsOnlyIfAHigherPriorityOccupiesAllItsWorkers(int priority, bool hasFreeSlot, bool isAllowed)
+    {
+        var worker = new WaitingCase.Worker([], Slots: 1, WaitMs: 0, PauseMs: 0, CarriesAcks: false);
+        WaitingCase.JobKind[] jobs = [new(0, 0, [0]), new(1, 0, [0]), new(0, priority, [])];
+        var checker = new WaitingChecker(new(1, 1, 3_000, [new(1, null)], jobs, [worker], HasGroups: false));
+        Exception? violation = Record.Exception(() =>
+        {
+            for (int i = 0; i < 40; i++)
+            {
+                HashSet<int> idleQueues = hasFreeSlot || i % 2 == 0 ? [0] : [];
+                checker.Start(1 + (i % 2), worker, idleQueues, nowMs: i * 3_000);
+                checker.Finish(1 + (i % 2));
             }
         });
         Assert.Equal(isAllowed ? null : typeof(PropertyViolatedException), violation?.GetType());

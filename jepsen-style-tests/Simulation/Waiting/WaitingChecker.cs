@@ -41,6 +41,8 @@ internal sealed class WaitingChecker(WaitingCase waiting)
 
         Reset(_inOrder, key => key.Kind == kind || UsesReservedPermit(started, waiting.Kinds[key.Kind]));
         Reset(_inTurns, key => key.Queue == started.Queue && started.Limits.Contains(key.Limit));
+        if (!idleQueues.Contains(started.Queue))
+            Reset(_inTurns, key => key.Queue == started.Queue && IsOwedTheWorkers(started, key.Limit));
         Reset(_byFewerLimits, key => started.Limits.Length > 1 || Outranks(started, waiting.Kinds[key.Kind], key.Limit));
         _sequences[kind] += waiting.Kinds.Length;
         _positions[kind] = waiting.HasGroups ? _lastTurn++ : _sequences[kind];
@@ -98,6 +100,14 @@ internal sealed class WaitingChecker(WaitingCase waiting)
         int passes = job.Limits.Min(limit => _byFewerLimits.GetValueOrDefault((kind, limit)).Count);
         Require.That(passes <= MaxPasses, $"P7: {job} waited while younger jobs used each of their limits {passes} times");
     }
+
+    /// <summary>
+    /// A backlog that never waits for a rate or for other jobs' permits refills every slot that it frees. If it has filled all
+    /// slots of its queue's workers, a lower priority is waiting for a worker, and not for its limit.
+    /// </summary>
+    private bool IsOwedTheWorkers(WaitingCase.JobKind started, int limit) =>
+        started.Limits.All(each => waiting.Limits[each].IntervalMs is null && !IsContended(each))
+        && waiting.Kinds.All(job => job.Queue != started.Queue || !job.Limits.Contains(limit) || job.Priority < started.Priority);
 
     /// <summary>The job's queue has had its turn at a scarce permit, which it owes to its highest priority.</summary>
     private bool Outranks(WaitingCase.JobKind started, WaitingCase.JobKind job, int limit) =>

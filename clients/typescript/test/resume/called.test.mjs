@@ -28,6 +28,21 @@ describe("a step", { concurrency: true }, () => {
     }
   });
 
+  test("keeps an item that its loop finishes after a concurrent step has failed", async (t) => {
+    const [started, failed, items, failOnce] = [gate(), gate(), [], failing(new Error("down"), 1)];
+    const { state } = await runToEnd(t, ({ step, cursor }) => {
+      const loop = async () => {
+        for (const row = cursor("row", 0); row.value < 2; await row.advance(row.value + 1)) {
+          started.open();
+          await failed.opened;
+          items.push(row.value);
+        }
+      };
+      return Promise.all([step("loop", loop), step("flaky", () => started.opened.then(failOnce)).finally(failed.open)]);
+    });
+    assert.deepEqual({ state, items }, { state: "succeeded", items: [0, 1] });
+  });
+
   test("waits for an inner step that it has not awaited", async (t) => {
     const { state, result } = await runToEnd(t, async ({ step }) => {
       let hasEnded = false;

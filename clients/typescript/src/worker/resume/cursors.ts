@@ -83,7 +83,7 @@ function requireNoRestart({ state, ending }: Resumption, key: Key, initialJson: 
 /** Rejects an advance if a run that skips the iteration would lose work. */
 function requireSkippable(run: Resumption, scope: Scope, key: Key, { startedAt, followUps }: Iteration): void {
   const { ending } = run;
-  if (run.enter(key) !== scope) {
+  if (run.enter(key, { isAdvance: true }) !== scope) {
     throw ending.reject(
       `The ${describeKey(key)} must advance where it was opened.`,
       "Call advance after the step, or open the cursor and run the whole loop inside the step.",

@@ -80,10 +80,11 @@ export class Resumption {
   }
 
   /** Returns the caller's scope if it may use `key` now. Code that has caught an interruption gets it again. */
-  enter(key: Key): Scope {
+  enter(key: Key, { isAdvance = false } = {}): Scope {
     const scope = this.scopes.current;
     if (scope.interruption) throw scope.interruption.error;
-    if (this.ending.isFinished || this.ending.decision?.source === "step") throw this.ending.interrupt();
+    // A concurrent step's failure stops new work, but an advance records work that is done.
+    if (this.ending.isFinished || (this.ending.decision?.source === "step" && !isAdvance)) throw this.ending.interrupt();
     if (scope.timeout) throw scope.timeout.error;
     if (scope.hasEnded) throw tolerateUnhandled(new JobInterruptedError("ended"));
     if (this.suspending && !scope.key) throw this.rejectConcurrent(key, this.suspending);

@@ -38,6 +38,23 @@ public sealed partial class FlowTests
     }
 
     [Fact]
+    public async Task AJobIsShownWithItsConfiguredLimitAfterAStepHasResetItsFailures()
+    {
+        JsonElement id = (await cluster.PostAsync("v1/queues/progressing/jobs", """{"maxAttempts":5}""")).GetProperty("id");
+        for (int step = 1; step <= 3; step++)
+        {
+            string token = Assert.Single(await LeaseAsync("progressing"));
+            await cluster.PostAsync(
+                "v1/leases/nack",
+                $$"""{"nacks":[{"token":"{{token}}","resumeState":{{step}},"progressed":true,"delayMs":0}]}"""
+            );
+        }
+        await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", page =>
+            Expect(page.GetByText("3 (1 of 5 failures)", new() { Exact = true })).ToBeVisibleAsync()
+        );
+    }
+
+    [Fact]
     public Task ARetryFromAStepEditsTheStateAsTheSharedCasesRequire() =>
         chromium.VisitAsync(cluster.Http(1), "jobs", async page =>
         {

@@ -161,6 +161,8 @@ public sealed class EmbeddedNodeTests : IDisposable
         }
 
         string path = Directory.GetFiles(Data, files, SearchOption.AllDirectories).Single();
+        // A fixed block of the log may hold only a sync mark, which a pause of 100 ms adds, and whose loss costs no entry.
+        int jobBlock = File.ReadAllBytes(path).AsSpan().IndexOf("Grace"u8) / 4096;
         InvertBits();
         await AssertRejectedAsync(Build(), "Keep the directory");
         await AssertRejectedAsync(Build(), "Keep the directory");
@@ -171,7 +173,7 @@ public sealed class EmbeddedNodeTests : IDisposable
         void InvertBits()
         {
             byte[] bytes = File.ReadAllBytes(path);
-            foreach (ref byte value in checkpoints > 0 ? bytes.AsSpan(4 * 4096) : bytes.AsSpan(10 * 4096, 4096))
+            foreach (ref byte value in checkpoints > 0 ? bytes.AsSpan(4 * 4096) : bytes.AsSpan(jobBlock * 4096, 4096))
                 value ^= 0xff;
             File.WriteAllBytes(path, bytes);
         }

@@ -96,6 +96,8 @@ suite python      program  clients/python/tests/ci.sh        {clients,samples,sa
                                                              docs/guides/python{.md,} "${http[@]}"
 suite gray        program  "$faults/gray/run.sh$short${short:+ --plain}" "${node[@]}" \
   $integration/conformance/{dotnet,python,typescript}
+suite overload    program  "$faults/overload/run.sh --runs 3${short:+ stall-https single batches}" "${node[@]}" \
+  $integration/conformance/{dotnet,python,typescript}
 
 suite resume            program $integration/resume/run.sh              soak
 suite tour              program $integration/tour/run.sh                soak

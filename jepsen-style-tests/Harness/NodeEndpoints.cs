@@ -9,7 +9,9 @@ namespace RaftQueue.Harness;
 /// </param>
 internal sealed record NodeEndpoints(string Host, int HttpPort, int PeerPort, string? NetworkNamespace = null)
 {
-    public string Http => $"http://{Host}:{HttpPort}";
+    public string Scheme { get; init; } = "http";
+
+    public string Http => $"{Scheme}://{Host}:{HttpPort}";
 
     public string Peer => $"{Host}:{PeerPort}";
 }

@@ -20,7 +20,6 @@ internal static class Rows
         new("slow-reads", SlowReads),
         new("large-packets", LargePackets),
         new("very-slow-disks", VerySlowDisks),
-        new("retry-storm", trial => new RetryStorm(trial).Run()),
     ];
 
     private static void SlowDisks(Trial trial)

@@ -1,4 +1,4 @@
-namespace RaftQueue.Gray;
+namespace RaftQueue.Harness;
 
 /// <summary>Starts numbered calls at a fixed rate, whether or not the earlier ones have ended.</summary>
 internal sealed class OpenLoop : IDisposable

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace RaftQueue.Gray;
+namespace RaftQueue.Harness;
 
 /// <summary>The suite's monotonic time. All times and durations are in seconds.</summary>
 internal static class Clock

@@ -1,0 +1,31 @@
+namespace RaftQueue.Overload;
+
+/// <summary>A scenario, the requests that make up its load, and the settings of its cluster.</summary>
+internal sealed record Row(string Name, Workload Workload, Action<Trial> Run, bool UsesTls = false, bool UsesTokens = false)
+{
+    public static Row[] All(bool isCurve)
+    {
+        return
+        [
+            new("stall", Workload.Jobs(1), trial => Stall.Run(trial, rawLoad: 0.6)),
+            new("stall-https", Workload.Jobs(1), trial => Stall.Run(trial, rawLoad: 0.2), UsesTls: true),
+            new("single", Workload.Jobs(1), Floods((2, 25))),
+            new("single-https", Workload.Jobs(1), Floods((2, 25)), UsesTls: true),
+            new("batches", Workload.Jobs(200), Floods((2, 45), (5, 40))),
+            new("batches-https", Workload.Jobs(200), Floods((2, 45)), UsesTls: true),
+            new("teams", Workload.Jobs(200), Floods((5, 40)), UsesTokens: true),
+            new("status", Workload.Reads("/v1/cluster"), Floods((2, 25))),
+            new("reads", Workload.Reads("/v1/queues/work"), Floods((2, 25))),
+            new("sqs", Workload.SqsMessages, Floods((2, 25))),
+            new("healthy", Workload.Jobs(1), HealthyCluster.RunBursts),
+            new("healthy-https", Workload.Jobs(1), HealthyCluster.RunBursts, UsesTls: true),
+            new("idle-workers", Workload.Jobs(1), HealthyCluster.RunIdleWorkers),
+        ];
+
+        Action<Trial> Floods(params (double Load, int? MinPercent)[] targets)
+        {
+            (double, int?)[] others = isCurve ? [(0.5, null), (1, null), (2, null), (5, null)] : [];
+            return trial => Flood.Run(trial, [.. targets.UnionBy(others, phase => phase.Item1).Order()]);
+        }
+    }
+}

@@ -294,9 +294,11 @@ public sealed partial class RaftQueueClient
     )
     {
         string query = wait is { } time ? $"?waitMs={MillisecondsConverter.ToMilliseconds(time)}" : "";
-        return Post($"v1/queues/{Uri.EscapeDataString(queue)}/jobs{query}", body, jsonTypeInfo, idempotencyKey ?? NewKey()) with
+        string path = $"v1/queues/{Uri.EscapeDataString(queue)}/jobs";
+        return Post(path + query, body, jsonTypeInfo, idempotencyKey ?? NewKey()) with
         {
             Wait = wait ?? default,
+            PathWithoutWait = wait == TimeSpan.Zero ? null : $"{path}?waitMs=0",
         };
     }
 }

@@ -91,9 +91,11 @@ export class Enqueuer {
 
   async #post(queue: string, body: string, options: SendOptions): Promise<EnqueuedJob[]> {
     const { idempotencyKey, traceparent, isShared, waitMs, signal } = options;
+    const path = `v1/queues/${segment(queue)}/jobs`;
     const response = await this.#transport.send<EnqueuedJob & { jobs?: EnqueuedJob[] }>({
       method: "POST",
-      path: `v1/queues/${segment(queue)}/jobs${waitMs === undefined ? "" : `?waitMs=${waitMs}`}`,
+      path: waitMs === undefined ? path : `${path}?waitMs=${waitMs}`,
+      pathWithoutWait: waitMs === 0 ? undefined : `${path}?waitMs=0`,
       body,
       idempotencyKey: idempotencyKey ?? crypto.randomUUID(),
       traceparent,

@@ -5,6 +5,7 @@ import { rootCause, type Exchange } from "./http/exchange.js";
 import { GrowingTimeout, NodeWatch, PROBE_TIMEOUT_MS, ReadinessProbes } from "./http/failover.js";
 import { fetchExchange } from "./http/fetch.js";
 import { nodeExchange } from "./http/node.js";
+import { RequestSlots, SLOTS } from "./http/slots.js";
 import { isRequestScoped, requireAtLeast, resolveServers, resolveToken } from "./settings.js";
 import type { ClientOptions } from "./types/client.js";
 import { byteLength } from "./wire.js";
@@ -23,6 +24,8 @@ export interface ApiRequest {
   isShared?: boolean;
   /** How long the server may hold the request before it responds. */
   waitMs?: number;
+  /** For an enqueue that may wait for capacity, the path with which a full queue rejects it at once. */
+  pathWithoutWait?: string;
   /** Whether each attempt has the shorter `urgentTimeout`. */
   isUrgent?: boolean;
   /** Whether the first attempt ignores a grown timeout, so that a repetition can recover a lost grant before it expires. */
@@ -43,6 +46,8 @@ interface Failure extends RequestErrorDetails {
   ambiguous: boolean;
 }
 
+type Outcome = { value: unknown } | Failure;
+
 /** Sends a request to each server in turn until one gives a final response. */
 export class Transport {
   /** The `performance.now()` at which a node last responded. */
@@ -58,6 +63,7 @@ export class Transport {
   readonly #token: string | undefined;
   readonly #exchange: Exchange;
   readonly #probes: ReadinessProbes;
+  readonly #slots: RequestSlots[];
   readonly #requestTimeout: GrowingTimeout;
   readonly #retryForMs: number;
   #preferred: number;
@@ -67,6 +73,7 @@ export class Transport {
     this.#token = resolveToken(options.token);
     this.#exchange = (options.fetch ? undefined : nodeExchange(this.#servers)) ?? fetchExchange(options.fetch);
     this.#probes = this.#createProbes();
+    this.#slots = this.#servers.map(() => new RequestSlots());
     const maxTimeoutMs = requireAtLeast("requestTimeoutMs", options.requestTimeoutMs ?? 60_000, 1);
     this.#requestTimeout = new GrowingTimeout(options.requestTimeoutMs ?? 15_000, maxTimeoutMs);
     this.urgentTimeout = new GrowingTimeout(Math.min(5_000, maxTimeoutMs), maxTimeoutMs);
@@ -79,8 +86,7 @@ export class Transport {
     validate(request);
     const count = this.#servers.length;
     const probes = isRequestScoped ? this.#createProbes() : this.#probes;
-    const timeout = request.isUrgent ? this.urgentTimeout : this.#requestTimeout;
-    const { waitMs = 0 } = request;
+    const timeout = this.#timeoutOf(request);
     let timeoutMs = 0;
     let first = (request.firstServer ?? this.#preferred) % count;
     let ambiguous: Failure | undefined;
@@ -93,10 +99,8 @@ export class Transport {
       if (index === first || probes.wasReady((first + attempt - 1) % count)) timeoutMs = timeout.currentMs;
       if (request.isNewPoll && deadline === undefined) timeoutMs = timeout.initialMs;
       const watch = count > 1 ? new NodeWatch(probes, index, moves) : undefined;
-      const waitEndsAt = performance.now() + waitMs;
-      const outcome = await this.#attempt(request, this.#servers[index]!, timeoutMs + waitMs, watch);
+      const outcome = await this.#attemptInSlot(request, index, timeoutMs, watch);
       const replacement = watch?.replacement;
-      if ("value" in outcome || (isTimeout(outcome) && replacement === undefined)) timeout.record(performance.now() - waitEndsAt);
       if ("value" in outcome) {
         if (attempt > 0) this.#preferred = index;
         return outcome.value as T;
@@ -160,12 +164,40 @@ export class Transport {
     return "value" in outcome || outcome.code === "invalid_request";
   }
 
-  async #attempt(
-    request: ApiRequest,
-    server: string,
-    timeoutMs: number,
-    watch?: NodeWatch,
-  ): Promise<{ value: unknown } | Failure> {
+  #timeoutOf(request: ApiRequest): GrowingTimeout {
+    return request.isUrgent ? this.urgentTimeout : this.#requestTimeout;
+  }
+
+  /** The timeout starts again once the request has a slot, because a long wait would otherwise leave it too little time. */
+  async #attemptInSlot(request: ApiRequest, index: number, timeoutMs: number, watch?: NodeWatch): Promise<Outcome> {
+    const [server, slots] = [this.#servers[index]!, this.#slots[index]!];
+    if (needsSlot(request)) {
+      if (!slots.tryTake() && !(await slots.wait(timeoutMs, watch, request.signal))) {
+        const message = `The request was not sent, because this client's ${SLOTS} connections to ${server} stayed busy.`;
+        return { code: "unreachable", message, ambiguous: false };
+      }
+      try {
+        // Only the server knows whether the queue is full. If it is, the enqueue is repeated and waits without a slot.
+        const path = slots.areScarce ? request.pathWithoutWait : undefined;
+        const outcome = await this.#timedAttempt(path ? { ...request, path, waitMs: 0 } : request, server, timeoutMs, watch);
+        if (!path || "value" in outcome || outcome.code !== "queue_full") return outcome;
+      } finally {
+        slots.release(watch?.replacement);
+      }
+    }
+    return this.#timedAttempt(request, server, timeoutMs, watch);
+  }
+
+  async #timedAttempt(request: ApiRequest, server: string, timeoutMs: number, watch?: NodeWatch): Promise<Outcome> {
+    const { waitMs = 0 } = request;
+    const waitEndsAt = performance.now() + waitMs;
+    const outcome = await this.#attempt(request, server, timeoutMs + waitMs, watch);
+    if ("value" in outcome || (isTimeout(outcome) && watch?.replacement === undefined))
+      this.#timeoutOf(request).record(performance.now() - waitEndsAt);
+    return outcome;
+  }
+
+  async #attempt(request: ApiRequest, server: string, timeoutMs: number, watch?: NodeWatch): Promise<Outcome> {
     const { method, path, body, isShared, signal, exchange = this.#exchange } = request;
     const headers = this.#commonHeaders();
     if (body !== undefined) headers["Content-Type"] = "application/json";
@@ -198,6 +230,14 @@ export class Transport {
 export function isRejection(error: unknown): error is RequestError & { status: number } {
   if (!(error instanceof RequestError) || error.status === undefined || error.code === "invalid_response") return false;
   return (error.status < 500 && error.status !== 429) || error.status === 501;
+}
+
+/**
+ * A worker's requests must not wait behind enqueues, and long ones must not make enqueues wait. In an edge runtime, a call cannot
+ * wait for one that belongs to another incoming request.
+ */
+function needsSlot({ path, pathWithoutWait, waitMs, exchange }: ApiRequest): boolean {
+  return !isRequestScoped && (pathWithoutWait !== undefined || !(waitMs || exchange || path.startsWith("v1/leases")));
 }
 
 /** Rejects the requests whose failure would look like a broken connection, and therefore like an unknown outcome. */

@@ -9,6 +9,47 @@ internal sealed partial class ApiClient
     /// <summary>The maximum time without data while a long response is downloaded.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(60);
 
+    /// <summary>
+    /// Makes an attempt within the server's <see cref="RequestSlots"/>. The timeout starts again once the request has a slot,
+    /// because a long wait would otherwise leave every request too little time to succeed.
+    /// </summary>
+    private async Task<ApiResponse> AttemptInSlotAsync(
+        ApiRequest request,
+        int server,
+        TimeSpan timeout,
+        NodeWatch? watch,
+        CancellationToken cancellationToken
+    )
+    {
+        // Blocking calls are bounded by their threads, and must not wait for calls that need the thread pool.
+        if (request.NeedsSlot && !BlockingCalls.IsActive)
+        {
+            RequestSlots slots = _slots[server];
+            if (!await slots.TryAcquireAsync(timeout, watch, cancellationToken).ConfigureAwait(false))
+            {
+                string reason = $"the request was not sent, because this client's {RequestSlots.Count} connections stayed busy";
+                return new ApiResponse(_servers[server]) { Exception = new TimeoutException(reason) };
+            }
+
+            try
+            {
+                // Only the server knows whether the queue is full. If it is, the enqueue is repeated and waits without a slot.
+                ApiRequest? immediate =
+                    slots.AreScarce && request.PathWithoutWait is { } path ? request with { Path = path, Wait = default } : null;
+                ApiResponse response = await AttemptAsync(immediate ?? request, server, timeout, watch, cancellationToken)
+                    .ConfigureAwait(false);
+                if (immediate is null || response.Problem?.Code != "queue_full")
+                    return response;
+            }
+            finally
+            {
+                slots.Release(watch?.Replacement);
+            }
+        }
+
+        return await AttemptAsync(request, server, timeout, watch, cancellationToken).ConfigureAwait(false);
+    }
+
     private async Task<ApiResponse> SendOnceAsync(
         ApiRequest request,
         int index,

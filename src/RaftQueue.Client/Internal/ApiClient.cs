@@ -25,6 +25,7 @@ internal sealed partial class ApiClient : IDisposable
     /// <summary>The transport to each server for <see cref="BlockingCalls"/>, or null if a custom handler must be used.</summary>
     private readonly BlockingTransport[]? _blocking;
     private readonly ReadinessProbes _probes;
+    private readonly RequestSlots[] _slots;
     private readonly GrowingTimeout _requestTimeout;
     private int _preferred;
     private long _lastResponseAt = Environment.TickCount64;
@@ -36,6 +37,7 @@ internal sealed partial class ApiClient : IDisposable
         _servers = [.. options.Servers.Select(ToBaseUri)];
         _preferred = Random.Shared.Next(_servers.Length);
         _probes = new ReadinessProbes(_servers.Length, Probe);
+        _slots = Array.ConvertAll(_servers, static _ => new RequestSlots());
         var connector = new Connector();
         if (options.HttpMessageHandler is null)
             _defaultHandler = new RenewableHandler(() => CreateDefaultHandler(options.CertificateAuthorities, connector));
@@ -114,7 +116,8 @@ internal sealed partial class ApiClient : IDisposable
             if (server == first || _probes.WasReady((first + attempt - 1) % _servers.Length))
                 timeout = TimeoutOf(request, isFirstAttempt: error is null);
             NodeWatch? watch = request.CanMove ? Watch(server, moves) : null;
-            ApiResponse response = await AttemptAsync(request, server, timeout, watch, cancellationToken).ConfigureAwait(false);
+            ApiResponse response = await AttemptInSlotAsync(request, server, timeout, watch, cancellationToken)
+                .ConfigureAwait(false);
             if (response.IsSuccess)
             {
                 if (attempt > 0)

@@ -27,6 +27,9 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     /// <summary>How long the request asks the server to wait before responding.</summary>
     public TimeSpan Wait { get; init; }
 
+    /// <summary>For an enqueue that may wait for capacity, the path with which a full queue rejects it at once.</summary>
+    public string? PathWithoutWait { get; init; }
+
     /// <summary>
     /// Whether to stop retrying once the request is certain to have had no effect, because the caller has a fallback.
     /// </summary>
@@ -74,6 +77,13 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     /// Whether an attempt may be abandoned because its server is not ready. Long work, such as a backup, would start over.
     /// </summary>
     public bool CanMove => IsRepeatable && ProcessingTime == TimeSpan.Zero;
+
+    /// <summary>
+    /// Whether the request needs one of the <see cref="RequestSlots"/>. A worker's requests must not wait behind enqueues, and
+    /// long ones must not make enqueues wait.
+    /// </summary>
+    public bool NeedsSlot =>
+        PathWithoutWait is not null || (!IsWorkerRequest && !IsStream && Wait + ProcessingTime == TimeSpan.Zero);
 
     public static string QueuePath(string queue) => "v1/queues/" + Uri.EscapeDataString(queue);
 

@@ -11,7 +11,7 @@ import struct
 import time
 import weakref
 from collections.abc import AsyncIterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Protocol
 
 import aiohttp
@@ -19,7 +19,6 @@ import aiohttp
 from ._failover import GrowingTimeout, NodeWatch
 
 _SLOTS = 32
-_MAX_SLOT_SECONDS = 1.0
 KEEP_ALIVE_SECONDS = 5.0
 _MAX_PLAIN_BODY_BYTES = 1 << 20
 _Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)
@@ -124,6 +123,7 @@ class Connections:
         self._tls = tls
         self._connect_timeout = new_connect_timeout()
         self._slots = asyncio.Semaphore(_SLOTS)
+        self._used_slots = 0
         self._idle: list[_Connection] = []
         self._max_idle = _SLOTS
         self._responded_at = -math.inf
@@ -132,24 +132,26 @@ class Connections:
     async def send(
         self, request: Request, timeout_seconds: float, wait_seconds: float, watch: NodeWatch | None
     ) -> tuple[int, bytes]:
-        if wait_seconds:  # Long polls take no slot, because they would delay all other requests.
+        path, _, query = request.path.partition("?")
+        is_enqueue = request.method == "POST" and path.endswith("/jobs")
+        # A worker's requests must not wait behind enqueues, and long polls must not make enqueues wait.
+        if path.startswith("/v1/leases") or (wait_seconds and not is_enqueue):
             return await self._exchange(request, timeout_seconds + wait_seconds, watch)
         while not await self._acquire_slot(timeout_seconds, watch):
             if time.monotonic() - self._responded_at >= timeout_seconds or (watch and watch.should_leave()):
                 raise NoResponseError(f"{self._server} did not respond to earlier requests.", sent=False)
-        held = [self._slots]
-
-        def release() -> None:
-            if held:
-                held.pop().release()
-
-        # A slow request, such as one that waits for room in a queue, delays the others only for a limited time.
-        timer = asyncio.get_running_loop().call_later(_MAX_SLOT_SECONDS, release)
+        self._used_slots += 1
         try:
-            return await self._exchange(request, timeout_seconds, watch)
+            if not is_enqueue or query == "waitMs=0" or self._used_slots <= _SLOTS // 2:
+                return await self._exchange(request, timeout_seconds + wait_seconds, watch)
+            # Slots are scarce, and only the node knows whether the queue is full. If it is, the enqueue waits without a slot.
+            status, body = await self._exchange(replace(request, path=f"{path}?waitMs=0"), timeout_seconds, watch)
+            if status != 429 or b'"queue_full"' not in body:
+                return status, body
         finally:
-            timer.cancel()
-            release()
+            self._used_slots -= 1
+            self._slots.release()
+        return await self._exchange(request, timeout_seconds + wait_seconds, watch)
 
     async def aclose(self) -> None:
         """Closes the idle connections now, and each of the others after its response."""

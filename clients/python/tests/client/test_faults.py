@@ -45,10 +45,13 @@ class ClientTests(Case):
             self.assertIn("did not respond to earlier requests", str(error))
 
     async def test_calls_that_a_full_queue_holds_do_not_block_other_queues(self):
-        proxy = await self.proxy(lambda request: "freeze" if "/full/" in request.path else None)
+        api("PUT", f"queues/{self.queue}", {"maxJobs": 1, "onFull": "wait"})
+        await self.enqueue()
+        proxy = await self.proxy(lambda request: "freeze" if self.queue in request.path and not request.query else None)
         client = self.connect(proxy.url, request_timeout=3600)
-        held = [asyncio.create_task(client.enqueue("full", idempotency_key=str(number))) for number in range(40)]
-        await asyncio.wait_for(client.enqueue(self.queue), PATIENCE_SECONDS)
+        held = [asyncio.create_task(client.enqueue(self.queue, idempotency_key=str(number))) for number in range(80)]
+        await until(lambda: sum(not request.query for request in proxy.requests) == len(held))
+        await asyncio.wait_for(client.enqueue(new_name()), PATIENCE_SECONDS)
         for call in held:
             self.assertTrue(call.cancel())
 

@@ -13,8 +13,8 @@ internal sealed class NodeWatch(ReadinessProbes probes, int server, int moves)
 
     private readonly long _probeFrom = Environment.TickCount64 + (ReadinessProbes.IntervalMs << moves);
 
-    /// <summary>The server on which to repeat the request, once <see cref="ShouldLeave"/> has returned true.</summary>
-    public int? Replacement { get; private set; }
+    /// <summary>The server on which to repeat the request, once the attempt should leave its own.</summary>
+    public int? Replacement { get; set; }
 
     public bool ShouldLeave() =>
         Environment.TickCount64 >= _probeFrom && (Replacement ??= probes.FindReplacement(server)) is not null;

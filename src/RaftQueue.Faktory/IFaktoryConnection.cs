@@ -16,6 +16,9 @@ public interface IFaktoryConnection
     /// <summary>Signaled when the client disconnects or closes its sending side.</summary>
     CancellationToken Closed { get; }
 
+    /// <summary>Whether the server needs this connection for other clients if the current command has failed.</summary>
+    bool MustClose { get; }
+
     /// <summary>Reports that the client's HELLO had a wrong password or none.</summary>
     void ReportFailedLogin(bool isPasswordMissing);
 
@@ -33,6 +36,9 @@ public interface IFaktoryConnection
     /// limit or the token has used its share of it; commands that finish jobs are still allowed.
     /// </summary>
     bool MayBeginWork();
+
+    /// <summary>Waits for the turn of a command that enqueues jobs. Returns false if the server is overloaded.</summary>
+    ValueTask<bool> TryAdmitPushAsync(int lineBytes);
 
     /// <summary>
     /// Waits until the client accepts a part of a response, which counts against the server's memory until <see cref="End"/>.

@@ -87,6 +87,10 @@ public sealed class JobsService(Node node)
         return read;
     }
 
+    /// <summary>Returns whether the job that <see cref="GetAsync"/> has found is in a final state.</summary>
+    public static bool IsFinished(in ReadOutcome read) =>
+        JobAccess.ViewOf(read).State is JobState.Succeeded or JobState.Dead or JobState.Cancelled;
+
     /// <summary>Cancels a job. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>
     /// <param name="force">Whether to end the job's lease.</param>
     public Task<JobOutcome> CancelAsync(Caller caller, JobId id, long? ifVersion, bool force = false) =>

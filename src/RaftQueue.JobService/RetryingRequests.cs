@@ -150,6 +150,7 @@ public sealed class RetryingRequests(NodeServices services, IClock clock, Cancel
                 .ConfigureAwait(false);
             if (
                 !IsTransientFailure(outcome.Leased)
+                || outcome.Leased.Reason == NotAppliedReason.TooManyLongPolls
                 || clock.MonotonicMicroseconds >= Math.Max(until, earliest)
                 || stopping.IsCancellationRequested
             )
@@ -170,7 +171,7 @@ public sealed class RetryingRequests(NodeServices services, IClock clock, Cancel
 
     private static bool IsDecided(CommandOutcome outcome) =>
         (outcome.Kind == OutcomeKind.Applied && outcome.Code != ResultCode.DuplicateRequest)
-        || outcome.Reason == NotAppliedReason.TooLarge;
+        || outcome.Reason is NotAppliedReason.TooLarge or NotAppliedReason.TooManyLongPolls;
 
     /// <summary>Retries until the outcome is definite or the timeout elapses, and returns the last outcome.</summary>
     private async Task<T> RetryAsync<T>(Func<ValueTask<T>> send, Predicate<T> isDecided, CancellationToken aborted)

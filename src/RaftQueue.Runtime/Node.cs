@@ -81,6 +81,10 @@ public sealed class Node : IAsyncDisposable
 
     public bool IsReady => Problem == NodeProblem.None;
 
+    /// <summary>How long a commit has recently taken without queueing, in the slowest shard.</summary>
+    public long CommitMs =>
+        Math.Max(_shared.Wal.WriteTimes.MinMs, _parts.Applies.Max(static shard => shard.Replica.Raft.CommitTimes.MinMs));
+
     /// <summary>Whether the applied state has unfinished background work, or a timer that is due by the wall clock.</summary>
     public bool HasDueWork =>
         _parts.Applies.Select(shard => shard.Link.Applied).Any(state => state.HasDueWork || state.NextDueMs <= Clock.WallUnixMs);
@@ -141,6 +145,15 @@ public sealed class Node : IAsyncDisposable
         while (true)
         {
             bool waits = MayWait();
+            // An enqueue is a long poll only if its queue really is full.
+            if (waits && ILongPollAdmission.Current is { } admission)
+            {
+                waits = !await WaitForCapacityAsync(shard, queue, body, waitUntilMicroseconds: 0, callerGone)
+                    .ConfigureAwait(false);
+                if (waits && !admission.TryBeginLongPoll(LongPollKind.Other))
+                    return CommandOutcome.NotApplied(shard, NotAppliedReason.TooManyLongPolls);
+            }
+
             bool isLast = waits && !await WaitForCapacityAsync(shard, queue, body, until, callerGone).ConfigureAwait(false);
             if (waits && callerGone.IsCancellationRequested)
                 return CommandOutcome.NotApplied(shard, NotAppliedReason.Stopping);

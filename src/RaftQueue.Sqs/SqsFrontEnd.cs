@@ -17,11 +17,11 @@ public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
     private readonly Cluster _cluster = new(requests);
 
     /// <summary>
-    /// Returns whether a request finishes work or frees capacity, as DeleteMessage does, and should therefore be admitted under
-    /// overload. The action is taken from the JSON protocol's target header or, if there is none, from the form.
+    /// Returns the name of a request's action and whether it finishes work or frees capacity, as DeleteMessage does, or null for
+    /// an unknown action. The action is taken from the JSON protocol's target header or, if there is none, from the form.
     /// </summary>
-    public static bool IsFinishing(string? target, ReadOnlySpan<byte> form) =>
-        NameOf(target, form) is { } name && SqsAction.Named(name)?.IsFinishing == true;
+    public static (string Name, bool IsFinishing)? ActionOf(string? target, ReadOnlySpan<byte> form) =>
+        NameOf(target, form) is { } name && SqsAction.Named(name) is { } action ? (action.Name, action.IsFinishing) : null;
 
     /// <summary>
     /// Creates an SQS error response: JSON if the request had an <c>X-Amz-Target</c> header (<paramref name="target"/>), and XML

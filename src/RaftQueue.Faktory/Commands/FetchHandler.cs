@@ -5,6 +5,7 @@ using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
+using RaftQueue.Runtime;
 
 namespace RaftQueue.Faktory.Commands;
 
@@ -49,6 +50,8 @@ internal static class FetchHandler
             outcome = await context.FrontEnd.Requests.LeaseAsync(context.Caller, Order, remainingMs, context.Aborted);
         }
 
+        if (outcome.Leased.Reason == NotAppliedReason.TooManyLongPolls)
+            throw new FaktoryException("too many workers are waiting; retry later or connect to another node");
         // During an outage, a waiting worker gets an empty response instead of an error.
         if (!RetryingRequests.IsTransientFailure(outcome.Leased))
             FaktoryException.ThrowIfFailed(outcome.Leased);

@@ -22,7 +22,7 @@ public sealed class LeaseService(Node node)
         List<LeaseSegment> segments = request.Segments(caller, node.Shards.Count, _selector);
         if (request.Finish.Count == 0)
         {
-            CommandOutcome only = await node.LeaseAsync(segments, WaitMsOf(caller, request), aborted).ConfigureAwait(false);
+            CommandOutcome only = await PollAsync(segments, WaitMsOf(caller, request), aborted).ConfigureAwait(false);
             only = await RepeatIfDiscardedAsync(only, segments, aborted).ConfigureAwait(false);
             return new LeaseOutcome(caller.ThrowIfDenied(only), []) { HasKey = request.Key is not null };
         }
@@ -45,7 +45,7 @@ public sealed class LeaseService(Node node)
         if (leased is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty })
         {
             long waitMs = finished.All(static result => result.AreOk) ? WaitMsOf(caller, request) : 0;
-            leased = await node.LeaseAsync(segments, waitMs, aborted).ConfigureAwait(false);
+            leased = await PollAsync(segments, waitMs, aborted).ConfigureAwait(false);
         }
 
         leased = await RepeatIfDiscardedAsync(leased, segments, aborted).ConfigureAwait(false);
@@ -134,6 +134,18 @@ public sealed class LeaseService(Node node)
         ReadOutcome read = await node.ReadJobAsync(id, withPayload: false, waitMs: 0, ReadConsistency.Linearizable, aborted)
             .ConfigureAwait(false);
         return !read.Found || caller.MayUse(JobAccess.ViewOf(read).Queue) ? read : throw caller.Outside("The job");
+    }
+
+    /// <summary>
+    /// A request that may not wait still gets the ready jobs. An empty response would make it poll again at once.
+    /// </summary>
+    private async ValueTask<CommandOutcome> PollAsync(List<LeaseSegment> segments, long waitMs, CancellationToken aborted)
+    {
+        bool isDenied = waitMs > 0 && ILongPollAdmission.Current?.TryBeginLongPoll(LongPollKind.Lease) == false;
+        CommandOutcome outcome = await node.LeaseAsync(segments, isDenied ? 0 : waitMs, aborted).ConfigureAwait(false);
+        return isDenied && outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty }
+            ? CommandOutcome.NotApplied(outcome.Shard, NotAppliedReason.TooManyLongPolls)
+            : outcome;
     }
 
     /// <summary>Repeats a lease request whose grant did not fit into the response memory, once it does.</summary>

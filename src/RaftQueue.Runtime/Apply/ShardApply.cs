@@ -380,7 +380,6 @@ internal sealed class ShardApply
             return;
         if (_node.Replies.TryTake(Shard, result.RequestNumber, out PendingRequest? request))
         {
-            request.Admission?.RecordDelay((_node.Clock.MonotonicMicroseconds - request.ArrivedMicroseconds) / 1000);
             if (request.IsGrantDiscarded && result.Code == ResultCode.Ok)
                 _ = Replica.Router.CompleteDiscardedAsync(request, _output.Take(result));
             else

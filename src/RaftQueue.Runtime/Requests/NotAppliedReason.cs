@@ -42,4 +42,7 @@ public enum NotAppliedReason
 
     /// <summary>The granted jobs did not fit into the response memory and were revoked. Never sent to another node.</summary>
     ResponseMemoryFull,
+
+    /// <summary>The request would wait, but long polls have their share of the connections. Never sent to another node.</summary>
+    TooManyLongPolls,
 }

@@ -49,9 +49,6 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     /// <summary>Whether the granted jobs did not fit into the <see cref="Account"/>. Used on the apply loop.</summary>
     public bool IsGrantDiscarded { get; set; }
 
-    /// <summary>The admission control that counts this request until it completes, or null if it is exempt.</summary>
-    public DelayAdmission? Admission { get; set; }
-
     public required long ArrivedMicroseconds { get; init; }
 
     /// <summary>For lease requests, the monotonic time until which an empty response is delayed.</summary>
@@ -107,7 +104,6 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
         TaskCompletionSource<CommandOutcome>? completion = _completion;
         Invariant.That(completion is not null, "a request is completed only once");
         _completion = null;
-        Admission?.Release(ShareName);
         completion.SetResult(outcome);
     }
 }

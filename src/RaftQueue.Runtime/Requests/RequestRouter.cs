@@ -21,8 +21,6 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// <summary>Sends requests to a remote leader at the end of the iteration.</summary>
     public RequestForwarder Forwarder { get; } = new(replica, node);
 
-    public DelayAdmission Admission { get; } = new();
-
     /// <summary>
     /// Assigns a request number and routes the request, or completes it immediately if it is rejected. The body is retained until
     /// the command completes. Thread-safe.
@@ -51,7 +49,6 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         NotAppliedReason reason =
             EntryHeader.Size + CommandFrame.HeaderSize + body.Length > node.Wal.MaxEntryBytes ? NotAppliedReason.TooLarge
             : ExceedsKeyShare(request) ? NotAppliedReason.KeyShareUsed
-            : !TryAdmit(request) ? NotAppliedReason.Overloaded
             : node.Replies.Add(request);
         if (reason is NotAppliedReason.Overloaded or NotAppliedReason.RequestShareUsed)
             node.Rejections.Add(node.Replies.FullerBound(body.Length));
@@ -226,7 +223,6 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             }
             else if (waitedMs >= timeoutMs)
             {
-                request.Admission?.RecordDelay(waitedMs);
                 _unsent.Remove(request);
                 if (node.Replies.TryTake(request))
                     request.Complete(CommandOutcome.Unknown(replica.Shard));
@@ -422,17 +418,6 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         _unsent.Remove(request);
         if (node.Replies.TryTake(request))
             request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
-    }
-
-    /// <summary>Requests that lease or finish jobs are exempt, because they reduce the backlog. Thread-safe.</summary>
-    private bool TryAdmit(PendingRequest request)
-    {
-        if (request.IsFinishing || request.IsLease)
-            return true;
-        if (!Admission.TryAdmit(request.ShareName))
-            return false;
-        request.Admission = Admission;
-        return true;
     }
 
     /// <summary>The key of a lease request is exempt, because it is removed when its leases end. Thread-safe.</summary>

@@ -9,7 +9,6 @@ namespace RaftQueue.Runtime;
 public sealed record Bound(string Name, string Advice)
 {
     private const string SlowCluster = "Reduce the load, or check the nodes' disks and CPU.";
-    private const string Queueing = "Below the limit, new work is rejected while requests queue for too long: reduce the load.";
 
     public static readonly Bound StateBytes = new(
         "state_bytes",
@@ -55,11 +54,11 @@ public sealed record Bound(string Name, string Advice)
     public static readonly Bound ProposalBytes = new("proposal_bytes", Proposals.Advice);
     public static readonly Bound PendingRequests = new(
         "pending_requests",
-        "At the limit, new work is rejected. Spread the clients over more nodes, or raise MaxPendingRequests. " + Queueing
+        "At the limit, new work is rejected. Spread the clients over more nodes, or raise MaxPendingRequests."
     );
     public static readonly Bound PendingRequestBytes = new(
         "pending_request_bytes",
-        "At the limit, new work is rejected. Send fewer large requests at a time, or raise MaxPendingMiB. " + Queueing
+        "At the limit, new work is rejected. Send fewer large requests at a time, or raise MaxPendingMiB."
     );
     public static readonly Bound PendingReads = new("pending_reads", $"At the limit, reads are rejected. {SlowCluster}");
     public static readonly Bound WaitingLeases = new(
@@ -75,6 +74,11 @@ public sealed record Bound(string Name, string Advice)
         "connections",
         "At the limit, new connections cannot enqueue, lease or read. "
             + "Spread the clients over more nodes, or raise HttpLimits:MaxConnections."
+    );
+    public static readonly Bound LongPolls = new(
+        "long_polls",
+        "At the limit, requests that would wait for jobs, results or events are rejected. "
+            + "Use fewer workers that each lease more jobs at a time, or raise HttpLimits:MaxConnections."
     );
     public static readonly Bound RequestBodyBytes = new(
         "request_body_bytes",

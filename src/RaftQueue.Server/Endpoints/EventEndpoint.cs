@@ -36,6 +36,8 @@ internal static class EventEndpoint
         string last = context.Http.Request.Headers["Last-Event-ID"].ToString();
         if (last.Length > 0 && !feed.TryResumeFrom(last))
             return Problem.Invalid("Last-Event-ID must be the id of an event of this stream.");
+        if (context.BeginLongPoll() is { } denied)
+            return denied;
 
         HttpResponse response = context.Http.Response;
         response.ContentType = "text/event-stream";

@@ -58,6 +58,7 @@ internal static class JobEndpoints
             return error;
         if (!TryReadId(context, out JobId id))
             return Outcomes.Rejected(ResultCode.JobNotFound);
+        Problem? waitDenied = waitMs > 0 ? context.BeginLongPoll() : null;
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(
             context.Http.RequestAborted,
             context.Server.Stopping
@@ -65,7 +66,7 @@ internal static class JobEndpoints
         ReadOutcome read = await context.Services.Jobs.GetAsync(
             context.Caller,
             id,
-            context.Account.HasWaited ? 0 : waitMs,
+            context.Account.HasWaited || waitDenied is not null ? 0 : waitMs,
             consistency,
             waitMs > 0 ? cancellation.Token : default
         );
@@ -81,6 +82,8 @@ internal static class JobEndpoints
             return undecided;
         if (!read.Found)
             return Outcomes.Rejected(ResultCode.JobNotFound);
+        if (waitDenied is not null && !JobsService.IsFinished(read))
+            return waitDenied;
         return await context.WriteAsync(StatusCodes.Status200OK, (context.Caller, read), static (reply, found) =>
         {
             var body = new MessagePackReader(found.read.Result.Span);

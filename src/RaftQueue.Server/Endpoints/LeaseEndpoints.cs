@@ -14,7 +14,7 @@ namespace RaftQueue.Server.Endpoints;
 internal static class LeaseEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
-        routes.MapPost("/v1/leases", server.Handle(AccessPolicy.Work, WorkLane.NewWork, LeaseAsync));
+        routes.MapPost("/v1/leases", server.Handle(AccessPolicy.Work, WorkLane.NewWork, LeaseAsync, isNeverShed: true));
 
     private static async Task<Problem?> LeaseAsync(RequestContext context)
     {
@@ -31,6 +31,9 @@ internal static class LeaseEndpoints
         // because it may be a retry of one that was already granted jobs.
         if (key is null && context.Server.Stopping.IsCancellationRequested)
             return Outcomes.NotApplied(NotAppliedReason.Stopping);
+
+        if (context.Admission is { HasCallerLeft: true })
+            return await FinishOnlyAsync(context, request);
 
         long waitMs = request.Finish is null || context.TryRetainBody() ? request.WaitMs : 0;
         CancellationToken clientLeft = context.Http.RequestAborted;
@@ -58,6 +61,19 @@ internal static class LeaseEndpoints
             new LeaseResponseBody(outcome, request.Finish, rejected?.RetryAfterMs),
             TryWrite
         );
+    }
+
+    /// <summary>Applies the outcomes of a caller that has left, and leases it no jobs.</summary>
+    private static async Task<Problem?> FinishOnlyAsync(RequestContext context, LeaseRequest request)
+    {
+        context.Server.Admission.CountAbandoned();
+        LeaseVerbResults[] finished = await Task.WhenAll(
+            (request.Finish ?? []).Select(verb => context.Services.Leases.FinishAsync(context.Caller, verb.Batch))
+        );
+        if (finished.Any(static verb => verb.HasForbidden))
+            RequestAudit.NoteForbiddenLeases(context);
+        context.Http.Abort();
+        return null;
     }
 
     /// <summary>

@@ -46,7 +46,7 @@ internal static class SqsEndpoint
             MaxLeaseMs = limits.MaxLeaseMs,
         };
         var frontEnd = new SqsFrontEnd(new RetryingRequests(server.Services, server.Clock, server.Stopping), sqsLimits);
-        RequestDelegate handler = server.Handle(Protocol, Policy, LaneOfAsync, context => HandleAsync(context, frontEnd));
+        RequestDelegate handler = server.Handle(Protocol, Policy, ClassifyAsync, context => HandleAsync(context, frontEnd));
         app.MapPost("/", handler);
         // Use middleware instead of a route. A route with this pattern would also match HTTP API paths, which could then no
         // longer report their allowed methods.
@@ -85,7 +85,15 @@ internal static class SqsEndpoint
         return id;
     }
 
-    private static async ValueTask<WorkLane> LaneOfAsync(RequestContext context)
+    internal static RequestClass Classify(string? target, ReadOnlySpan<byte> form) =>
+        SqsFrontEnd.ActionOf(target, form) switch
+        {
+            (_, IsFinishing: true) => new(WorkLane.Finishing, Route: null),
+            ("ReceiveMessage", _) => new(WorkLane.NewWork, Route: null),
+            var action => new(WorkLane.NewWork, $"SQS {action?.Name ?? "forms"}"),
+        };
+
+    private static async ValueTask<RequestClass> ClassifyAsync(RequestContext context)
     {
         string? target = TargetOf(context.Http);
         if (target is null)
@@ -93,11 +101,11 @@ internal static class SqsEndpoint
             // The request has not passed admission control yet, so do not read a long body or one of unknown length here;
             // classify the request as new work. The handler reads the body later and enforces the size limit.
             if (!(context.Http.Request.ContentLength <= Math.Min(ShortFormBytes, context.Server.Limits.BodyBytes)))
-                return WorkLane.NewWork;
+                return Classify(target, form: default);
             await context.ReadBodyAsync();
         }
 
-        return SqsFrontEnd.IsFinishing(target, context.Scratch.Body.WrittenSpan) ? WorkLane.Finishing : WorkLane.NewWork;
+        return Classify(target, context.Scratch.Body.WrittenSpan);
     }
 
     private static async Task<Problem?> HandleAsync(RequestContext context, SqsFrontEnd frontEnd)

@@ -108,6 +108,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
             var server = new ServerContext(node, options, clock, logger, connections);
             WebHosting.MapRoutes(app, server);
             faktory.Open(server);
+            app.Services.GetRequiredService<SheddingTransport>().Server = server;
             await ListenAsync(app, options);
             var host = new RaftQueueHost(app, server, faktory, ended);
             ServerLog.Listening(logger, host.Address.ToString());
@@ -117,6 +118,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
             _ = host.WatchRemovalAsync();
             _ = new CapacityMonitor(server.Capacity, logger).RunAsync(server.Stopping);
             _ = server.CloseRevokedConnectionsAsync();
+            _ = server.Admission.RunAsync(server.Stopping);
             host.WatchCertificate("PeerTls", options.PeerTls);
             host.WatchCertificate("HTTPS", options.HttpsCertificate);
             return host;

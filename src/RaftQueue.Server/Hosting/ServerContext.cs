@@ -44,6 +44,10 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     public RequestLimiter Limiter { get; } =
         new((long)options.HttpLimits.MaxBodiesMiB << 20, options.Limits.BodyBytes, rejections: node.Rejections);
 
+    public NodeAdmission Admission { get; } = new(node, clock, logger);
+
+    public LongPolls LongPolls { get; } = new(options.HttpLimits.MaxConnections, node.Rejections);
+
     public ResponseMemory Responses { get; } = new((long)options.HttpLimits.MaxResponsesMiB << 20, node.Rejections);
 
     public ObjectPool<RequestScratch> Scratch { get; } = ObjectPool.Create<RequestScratch>();
@@ -105,7 +109,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     /// <summary>Returns the usage of every bound at which this node refuses work.</summary>
     public IReadOnlyList<BoundUsage> Capacity()
     {
-        List<BoundUsage> own = [connections.Usage, Limiter.Usage, Responses.Usage];
+        List<BoundUsage> own = [connections.Usage, LongPolls.Usage, Limiter.Usage, Responses.Usage];
         // A node inside an application's tests has no data directory.
         if (Directory.Exists(options.DataDirectory))
         {

@@ -23,10 +23,7 @@ internal sealed record ClientProtocol(
     /// </summary>
     public static readonly ClientProtocol Api = new(
         "HTTP",
-        static request =>
-            request.Headers.Authorization is [{ } text] && text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
-                ? text.AsSpan(Scheme.Length).Trim(' ')
-                : default,
+        static request => request.Headers.Authorization is [{ } text] ? BearerToken(text) : default,
         AcceptsSessions: true,
         static (http, problem) =>
         {
@@ -35,4 +32,7 @@ internal sealed record ClientProtocol(
             return ReplySender.SendProblemAsync(http.Response, problem);
         }
     );
+
+    public static ReadOnlySpan<char> BearerToken(ReadOnlySpan<char> authorization) =>
+        authorization.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) ? authorization[Scheme.Length..].Trim(' ') : default;
 }

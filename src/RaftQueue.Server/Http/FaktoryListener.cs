@@ -54,11 +54,14 @@ internal sealed class FaktoryListener : IDisposable
         private readonly OpenConnection? _tracked = connection.Features.Get<OpenConnection>();
         private Caller _caller = Caller.Anonymous;
         private ResponseAccount? _account;
+        private RequestAdmission? _admission;
         private bool _usesPreviousToken;
 
         public System.IO.Pipelines.IDuplexPipe Transport => connection.Transport;
 
         public CancellationToken Closed => connection.ConnectionClosed;
+
+        public bool MustClose => _admission?.IsLongPollDenied == true;
 
         string IFaktoryConnection.Address => RequestAudit.AddressOf(Address);
 
@@ -87,24 +90,36 @@ internal sealed class FaktoryListener : IDisposable
                 return;
             server.Connections.Assign(_tracked, caller);
             _tracked.Begin();
+            _admission = RequestAdmission.Open(server, _tracked, caller);
         }
 
         public void End()
         {
             _account?.Dispose();
+            _admission?.Dispose();
             _tracked?.End(server.Clock.MonotonicMicroseconds);
             server.Leave();
         }
 
         public Task AwaitWriteAsync(Task write, int responseBytes)
         {
+            _admission?.EndWork();
             TimeSpan timeout = TimeSpan.FromMilliseconds(server.Options.HttpLimits.SendTimeoutMs);
             return _account?.AwaitClientAsync(write, responseBytes, timeout) ?? write.WaitAsync(timeout);
         }
 
         public bool MayBeginWork() => _tracked is null || server.MayBeginWork(_tracked);
 
+        // A producer may pipeline its pushes and close its sending side without waiting for the responses.
+        public ValueTask<bool> TryAdmitPushAsync(int lineBytes) =>
+            _admission?.TryEnterAsync("Faktory PUSH", lineBytes, skipsIfLeft: false) ?? ValueTask.FromResult(true);
+
         public ValueTask<IDisposable?> ReserveBufferAsync(int bytes, bool isFinishing) =>
-            server.Limiter.AcquireAsync(_caller, bytes, isFinishing ? WorkLane.Finishing : WorkLane.NewWork, Closed);
+            server.Limiter.AcquireAsync(
+                _caller,
+                bytes,
+                isFinishing ? WorkLane.Finishing : WorkLane.NewWork,
+                isFinishing ? default : Closed
+            );
     }
 }

@@ -24,6 +24,11 @@ internal static class ReplySender
         bool isStatic = false
     )
     {
+        if (
+            status >= StatusCodes.Status400BadRequest
+            && response.HttpContext.Features.Get<RequestContext>()?.Admission is { ClosesConnection: true }
+        )
+            response.Headers.Connection = "close";
         response.StatusCode = status;
         response.ContentType = contentType;
         response.ContentLength = body.Length;
@@ -64,6 +69,7 @@ internal static class ReplySender
     public static async Task<bool> TryAwaitClientAsync(HttpContext http, Task write, int heldBytes)
     {
         RequestContext context = http.Features.GetRequiredFeature<RequestContext>();
+        context.Admission?.EndWork();
         TimeSpan timeout = TimeSpan.FromMilliseconds(context.Server.Options.HttpLimits.SendTimeoutMs);
         try
         {

@@ -38,6 +38,9 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     /// <summary>Gets or sets the request's audit entry, which is null if the request is not audited.</summary>
     public RequestAudit? Audit { get; set; }
 
+    /// <summary>Gets or sets the request's admission, which is null before authentication and in the test queue.</summary>
+    public RequestAdmission? Admission { get; set; }
+
     /// <summary>Gets the pooled buffers of this request. They are valid until <see cref="ReleaseScratch"/> is called.</summary>
     public RequestScratch Scratch => _scratch ??= server.Scratch.Get();
 
@@ -91,7 +94,9 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
         PipeReader reader = http.Request.BodyReader;
         while (true)
         {
+            long startMs = server.Admission.NowMs;
             ReadResult result = await reader.ReadAsync();
+            Admission?.ExcludeDelay(server.Admission.NowMs - startMs);
             ReadOnlySequence<byte> bytes = result.Buffer;
             bool fits = body.Length + bytes.Length <= maxBytes;
             if (fits)
@@ -166,6 +171,10 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     /// false, the request must not wait. The reservation lasts until the request completes.
     /// </summary>
     public bool TryRetainBody() => (_retainedBody ??= server.Limiter.TryRetain(Caller, http)) is not null;
+
+    /// <summary>Returns null if the request may wait for a result or for events, or else the problem to respond with.</summary>
+    public Problem? BeginLongPoll() =>
+        Admission?.TryBeginLongPoll(LongPollKind.Other) == false ? Outcomes.NotApplied(NotAppliedReason.TooManyLongPolls) : null;
 
     /// <summary>Returns the buffers to the pool, for example before a long wait.</summary>
     public void ReleaseScratch()
@@ -254,6 +263,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
         ReleaseScratch();
         _retainedBody?.Dispose();
         Account.Dispose();
+        Admission?.Dispose();
     }
 
     private string DescribeBody(BodyRequest request)

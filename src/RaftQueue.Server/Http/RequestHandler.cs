@@ -37,23 +37,35 @@ internal static class RequestHandler
     /// Creates an endpoint whose handler either responds and returns null, or returns the problem to respond with. If an
     /// <see cref="AdminToken"/> is configured, the handler runs only for callers that <paramref name="policy"/> admits.
     /// </summary>
+    /// <param name="isNeverShed">Exempts the endpoint from load shedding, which never applies to finishing work either.</param>
     public static RequestDelegate Handle(
         this ServerContext server,
         AccessPolicy policy,
         WorkLane lane,
-        Func<RequestContext, Task<Problem?>> handler
-    ) => server.Handle(ClientProtocol.Api, policy, _ => ValueTask.FromResult(lane), handler);
+        Func<RequestContext, Task<Problem?>> handler,
+        bool isNeverShed = false
+    )
+    {
+        return server.Handle(
+            ClientProtocol.Api,
+            policy,
+            context => new(new RequestClass(lane, RouteOf(context.Http.Request))),
+            handler
+        );
+
+        string? RouteOf(HttpRequest request) =>
+            isNeverShed || lane == WorkLane.Finishing ? null : NodeAdmission.RouteOf(request.Method, request.Path.Value);
+    }
 
     /// <summary>
-    /// Creates an endpoint for clients of the given protocol. <paramref name="laneOf"/> classifies each request as a status
-    /// request, finishing work or new work (<see cref="WorkLane"/>), which decides whether it is admitted under overload. It may
-    /// read the body to do so.
+    /// Creates an endpoint for clients of the given protocol. <paramref name="classify"/> decides how each request is admitted,
+    /// and may read the body to do so.
     /// </summary>
     public static RequestDelegate Handle(
         this ServerContext server,
         ClientProtocol protocol,
         AccessPolicy policy,
-        Func<RequestContext, ValueTask<WorkLane>> laneOf,
+        Func<RequestContext, ValueTask<RequestClass>> classify,
         Func<RequestContext, Task<Problem?>> handler
     ) =>
         async http =>
@@ -77,7 +89,9 @@ internal static class RequestHandler
                         connection = http.Features.Get<OpenConnection>();
                     if (connection is not null)
                         Begin(context, connection);
-                    problem = await AdmitAsync(context, await laneOf(context), connection, handler);
+                    if (http.Features.Get<OpenConnection>() is { } open)
+                        context.Admission = RequestAdmission.Open(server, open, context.Caller);
+                    problem = await AdmitAsync(context, policy, await classify(context), connection, handler);
                 }
 
                 if (problem is not null)
@@ -100,12 +114,15 @@ internal static class RequestHandler
     public static void UseForUnmatchedRoutes(IApplicationBuilder app, ServerContext server) =>
         app.Use(next =>
         {
-            RequestDelegate unknown = server.Handle(AccessPolicy.AnyToken, WorkLane.Status, async context =>
+            // Each unknown path would otherwise get its own admission queue.
+            RequestDelegate unknown = server.Handle(AccessPolicy.AnyToken, WorkLane.Status, DescribeAsync, isNeverShed: true);
+            return http => http.GetEndpoint() is RouteEndpoint ? next(http) : unknown(http);
+
+            async Task<Problem?> DescribeAsync(RequestContext context)
             {
                 await next(context.Http);
                 return Unknown(context.Http);
-            });
-            return http => http.GetEndpoint() is RouteEndpoint ? next(http) : unknown(http);
+            }
         });
 
     private static Problem Unknown(HttpContext http) =>
@@ -116,7 +133,7 @@ internal static class RequestHandler
             )
             : new Problem(ProblemCode.NotFound, $"No resource exists at {http.Request.Path}.");
 
-    /// <summary>Checks the host name, token, origin and role. Returns null if the request is allowed.</summary>
+    /// <summary>Checks the host name, token and origin. Returns null if the request is allowed.</summary>
     private static async ValueTask<Problem?> RejectAsync(RequestContext context, ClientProtocol protocol, AccessPolicy policy)
     {
         (HttpRequest request, ServerContext server) = (context.Http.Request, context.Server);
@@ -130,8 +147,7 @@ internal static class RequestHandler
                 );
         }
 
-        if (IsStaleRead(request))
-            policy = policy with { Check = RevocationCheck.Local };
+        policy = PolicyOf(request, policy);
         if (server.Tokens.Length > 0 && await Authentication.IdentifyAsync(context, protocol, policy) is { } unidentified)
             return unidentified;
         // Browsers also send Origin for the dashboard's scripts, which must load in order to show this error.
@@ -145,14 +161,19 @@ internal static class RequestHandler
             return malformed;
         if (policy.IsAudited && context.Caller != Caller.Anonymous)
             context.Audit = new RequestAudit(context, policy, protocol);
-        return await server.Services.Access.TryAdmitAsync(context.Caller, policy) ? null : Authentication.Unconfirmed;
+        return null;
     }
 
     /// <summary>A stale read must not need a leader. A route that has no stale reads rejects the parameter later.</summary>
-    private static bool IsStaleRead(HttpRequest request) =>
+    private static AccessPolicy PolicyOf(HttpRequest request, AccessPolicy policy) =>
         request.QueryString.HasValue
         && (HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method))
-        && request.Query["consistency"] == "stale";
+        && request.Query["consistency"] == "stale"
+            ? policy with
+            {
+                Check = RevocationCheck.Local,
+            }
+            : policy;
 
     private static Task SendAsync(RequestContext context, ClientProtocol protocol, AccessPolicy policy, Problem problem)
     {
@@ -175,12 +196,13 @@ internal static class RequestHandler
 
     private static async Task<Problem?> AdmitAsync(
         RequestContext context,
-        WorkLane lane,
+        AccessPolicy policy,
+        RequestClass requestClass,
         OpenConnection? connection,
         Func<RequestContext, Task<Problem?>> handler
     )
     {
-        ServerContext server = context.Server;
+        (ServerContext server, HttpRequest request, WorkLane lane) = (context.Server, context.Http.Request, requestClass.Lane);
         if (server.IsRemoved && lane != WorkLane.Status)
             return Outcomes.NotApplied(NotAppliedReason.Removed);
         if (lane == WorkLane.NewWork && connection is not null && !server.MayBeginWork(connection))
@@ -189,10 +211,26 @@ internal static class RequestHandler
             return connection.IsOverShare ? ConnectionShareUsed : ConnectionLimitReached;
         }
 
-        using IDisposable? permit = await server.Limiter.AcquireAsync(context.Caller, context.Http, lane);
+        if (
+            requestClass.Route is { } route
+            && context.Admission is { } admission
+            && !await admission.TryEnterAsync(route, request.ContentLength ?? 0, isStatus: lane == WorkLane.Status)
+        )
+            return NodeAdmission.Rejection;
+        // The role is checked after admission, because confirming a token can cost a round trip to the leader.
+        if (!await server.Services.Access.TryAdmitAsync(context.Caller, PolicyOf(request, policy)))
+            return Authentication.Unconfirmed;
+        long startMs = server.Admission.NowMs;
+        using IDisposable? permit = await server.Limiter.AcquireAsync(
+            context.Caller,
+            context.Http,
+            lane,
+            mayHaveOutcomes: requestClass.Route is null
+        );
+        context.Admission?.ExcludeDelay(server.Admission.NowMs - startMs); // slow uploads may hold the memory
         if (permit is null)
             return BodyLimitReached;
-        (ResponseAccount account, string method) = (context.Account, context.Http.Request.Method);
+        (ResponseAccount account, string method) = (context.Account, request.Method);
         account.LimitsReads = lane == WorkLane.NewWork && (HttpMethods.IsGet(method) || HttpMethods.IsHead(method));
         Problem? problem = await handler(context);
         while (problem is not null && account is { LimitsReads: true, HasDiscarded: true })

@@ -11,7 +11,7 @@ namespace RaftQueue.Server.Http;
 /// </summary>
 internal enum WorkLane
 {
-    /// <summary>Status requests that this node can serve immediately. They are always admitted.</summary>
+    /// <summary>Status requests that this node can serve by itself. The connection and memory limits always admit them.</summary>
     Status,
 
     /// <summary>
@@ -51,12 +51,13 @@ internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs
     /// <summary>
     /// Acquires capacity for the request's body, or returns null on timeout. Dispose the result after the response has been sent.
     /// </summary>
-    public ValueTask<IDisposable?> AcquireAsync(Caller caller, HttpContext http, WorkLane lane)
+    public ValueTask<IDisposable?> AcquireAsync(Caller caller, HttpContext http, WorkLane lane, bool mayHaveOutcomes = false)
     {
         int bytes = LimitedBytes(http);
         if (bytes == 0 || lane == WorkLane.Status)
             return ValueTask.FromResult<IDisposable?>(Unlimited.Instance);
-        return AcquireAsync(caller, bytes, lane, http.RequestAborted);
+        // An outcome applies even if its caller has left.
+        return AcquireAsync(caller, bytes, lane, mayHaveOutcomes ? CancellationToken.None : http.RequestAborted);
     }
 
     /// <summary>Acquires capacity for the given number of bytes, or returns null on timeout.</summary>

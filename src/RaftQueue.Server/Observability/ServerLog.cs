@@ -147,4 +147,24 @@ internal static partial class ServerLog
 
     [LoggerMessage(41, LogLevel.Information, "There is capacity for {Bound} again; {Used} of {Limit} are in use")]
     public static partial void BoundCleared(ILogger logger, string bound, long used, long limit);
+
+    [LoggerMessage(
+        42,
+        LogLevel.Warning,
+        "This node is overloaded and sheds load, beginning with {Load}. Reduce the load, enqueue in batches, or add CPU"
+    )]
+    public static partial void Overloaded(ILogger logger, string load);
+
+    [LoggerMessage(43, LogLevel.Information, "The overload ended a minute ago, after {Count} requests were shed")]
+    public static partial void OverloadEnded(ILogger logger, long count);
+
+    [LoggerMessage(44, LogLevel.Warning, "Could not accept a client's connection: {Reason}")]
+    public static partial void AcceptFailed(ILogger logger, Exception exception, string reason);
+
+    [LoggerMessage(
+        45,
+        LogLevel.Warning,
+        "Could not give flooding hosts their own accept queue, so they may delay others: {Reason}"
+    )]
+    public static partial void FloodNotSeparated(ILogger logger, string reason);
 }

@@ -16,6 +16,7 @@ internal sealed class ServerMetrics : IDisposable
         _meter = new Meter(options);
         NodeMetrics.Add(_meter, server);
         MaintenanceMetrics.Add(_meter, server);
+        OverloadMetrics.Add(_meter, server.Admission);
         QuotaMetrics.Add(_meter, server.Services.Quotas);
         new CapacityMonitor(server.Capacity, server.Logger).AddMetrics(_meter);
         _queues = new QueueMetrics(server, options);

@@ -194,7 +194,7 @@ internal static class Finishing
             IReadOnlyList<LeaseVerbResult> results = await context.Cluster.Requests.FinishAsync(
                 context.Caller,
                 () => BatchOf(context, verb, handles, leaseMs),
-                context.CallerGone
+                CancellationToken.None
             );
             context.IsDenied |= results.Any(static result => result.Rejection == ResultCode.Forbidden);
             return results;

@@ -100,6 +100,8 @@ internal static class Receiving
         context.CallerGone.ThrowIfCancellationRequested();
         if (outcome.IsGrant)
             return Read(outcome);
+        if (outcome.Leased.Reason == NotAppliedReason.TooManyLongPolls)
+            throw new SqsException(SqsError.Unavailable("Too many requests are waiting on this node. Retry later."));
         // An outage is not reported as an error to a polling client. The client receives no messages instead.
         return Cluster.ErrorOf(outcome.Leased) is { IsSenderFault: true } error ? throw new SqsException(error) : [];
     }

@@ -87,13 +87,13 @@ public sealed partial class SharedClusterTests : IAsyncLifetime, IAsyncDisposabl
     private BoundUsage UsageOf(Bound bound) =>
         _cluster.HostOf(1).Node.Capacity([new(Bound.RequestBodyBytes, 0, 1)]).Single(usage => usage.Bound == bound);
 
-    private async Task<RawConnection> BeginUploadAsync(string path)
+    private async Task<RawConnection> BeginUploadAsync(string path, int bytes = 1 << 20)
     {
         RawConnection upload = await RawConnection.OpenAsync(_cluster.HostOf(1).Address);
         await upload.SendAsync(
             Encoding.ASCII.GetBytes(
                 $"POST {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {_teamA.Token}\r\n"
-                    + $"Content-Type: application/json\r\nContent-Length: {1 << 20}\r\n\r\n"
+                    + $"Content-Type: application/json\r\nContent-Length: {bytes}\r\n\r\n"
             )
         );
         return upload;

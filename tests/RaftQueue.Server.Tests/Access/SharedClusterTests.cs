@@ -192,7 +192,18 @@ public sealed partial class SharedClusterTests
             await Eventually.TrueAsync(() => UsageOf(Bound.PendingRequests).Used >= polls.Count(poll => !poll.IsCompleted));
         }
 
-        AssertRejected("share of the node's connections", await polls[^1]);
+        AssertRejected("Too many requests are waiting", await polls[^1]);
+        await Task.Delay(1100); // the team's earlier connections become idle, so that the uploads replace them
+        using HttpClient further = NewConnections();
+        further.DefaultRequestHeaders.ConnectionClose = true;
+        ApiClient producer = _teamA with { Http = further };
+        await producer.OkAsync("GET /v1/queues/a.many1");
+        RawConnection[] uploads = await Task.WhenAll(
+            Enumerable.Range(0, MaxConnections / 10).Select(_ => BeginUploadAsync("/v1/queues/a.slow/jobs", bytes: 10))
+        );
+        await Eventually.TrueAsync(async () =>
+            (await producer.SendAsync("GET /v1/queues/a.many1")).Text.Contains("share of the node", StringComparison.Ordinal)
+        );
         List<FaktoryClient> workers = [];
         for (int i = 0; i < MaxConnections / 2; i++)
         {
@@ -209,6 +220,7 @@ public sealed partial class SharedClusterTests
         Assert.Equal([401, 503], (await Task.WhenAll(polls)).Select(poll => poll.Status).Distinct().Order());
         Assert.Equal("", await upload.ReceiveAsync());
         await Eventually.TrueAsync(() => _cluster.HostOf(1).Connections.Count < MaxConnections / 5);
+        Array.ForEach(uploads, static each => each.Dispose());
         workers.ForEach(static worker => worker.Dispose());
     }
 

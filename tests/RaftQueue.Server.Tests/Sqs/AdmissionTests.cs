@@ -14,6 +14,7 @@ public sealed class AdmissionTests : IAsyncLifetime
         {
             ["RaftQueue:HttpLimits:MaxConnections"] = $"{MaxConnections}",
             ["RaftQueue:DrainMs"] = "45000",
+            ["RaftQueue:HttpLimits:BodyGraceMs"] = "600000",
         }
     );
 
@@ -39,10 +40,11 @@ public sealed class AdmissionTests : IAsyncLifetime
 
         // The last request can still be counted after its response has arrived, and must not be mistaken for a poll.
         await Eventually.TrueAsync(() => _node.Host.RequestsInFlight == 0 && _node.Host.Connections.Count == 0);
+        using RawConnection upload = await RawConnection.BeginUploadAsync(_node.Host.Address);
         Task<Reply>[] polls =
         [
             .. Enumerable
-                .Range(0, MaxConnections)
+                .Range(0, MaxConnections - 1)
                 .Select(_ => http.JsonAsync("ReceiveMessage", """{"QueueUrl":"awaited","WaitTimeSeconds":55}""")),
         ];
         await Eventually.TrueAsync(() =>
@@ -72,6 +74,7 @@ public sealed class AdmissionTests : IAsyncLifetime
             ).Status
         );
         Assert.All(polls, poll => Assert.False(poll.IsCompleted));
+        upload.EndSending();
         await _node.Host.StopAsync("to end the polls");
         Assert.All(await Task.WhenAll(polls), poll => Assert.Equal(200, poll.Status));
     }

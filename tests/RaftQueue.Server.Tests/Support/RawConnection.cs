@@ -26,6 +26,15 @@ internal sealed class RawConnection : IDisposable
         return new RawConnection(client);
     }
 
+    /// <summary>Opens a connection that stays busy, because the body of its request never arrives.</summary>
+    public static async Task<RawConnection> BeginUploadAsync(Uri address)
+    {
+        RawConnection upload = await OpenAsync(address);
+        const string Headers = "Host: localhost\r\nContent-Type: application/json\r\nContent-Length: 2";
+        await upload.SendAsync(Encoding.ASCII.GetBytes($"POST /v1/queues/slow/jobs HTTP/1.1\r\n{Headers}\r\n\r\n"));
+        return upload;
+    }
+
     public async Task SendAsync(byte[] bytes)
     {
         try

@@ -64,6 +64,9 @@ internal static class Outcomes
                 "This node has reached its memory limit for unsent responses, or this token its share of that memory. "
                     + "Retry later."
             ),
+            NotAppliedReason.TooManyLongPolls => Busy(
+                "Too many requests are waiting on this node. Retry later, use another node, or raise HttpLimits:MaxConnections."
+            ),
             NotAppliedReason.Stopping => Busy("This node is stopping. Try another node."),
             NotAppliedReason.Removed => new Problem(
                 ProblemCode.Removed,

@@ -31,7 +31,7 @@ internal static class SessionEndpoints
                 {
                     IsAudited = true,
                 },
-                static _ => ValueTask.FromResult(WorkLane.Status),
+                static _ => ValueTask.FromResult(new RequestClass(WorkLane.Status, Route: null)),
                 SignInAsync
             )
         );

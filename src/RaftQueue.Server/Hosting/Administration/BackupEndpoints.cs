@@ -34,7 +34,10 @@ internal static class BackupEndpoints
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
         routes.MapPost("/v1/cluster/checkpoint", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, CheckpointAsync));
-        routes.MapGetAndHead("/v1/cluster/backup", server.Handle(AccessPolicy.Backup, WorkLane.Status, BackUpAsync));
+        routes.MapGetAndHead(
+            "/v1/cluster/backup",
+            server.Handle(AccessPolicy.Backup, WorkLane.Status, BackUpAsync, isNeverShed: true)
+        );
     }
 
     private static async Task<Problem?> CheckpointAsync(RequestContext context)

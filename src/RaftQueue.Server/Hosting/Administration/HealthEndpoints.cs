@@ -15,14 +15,15 @@ internal static class HealthEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes.MapGetAndHead(
-            "/healthz/live",
-            server.Handle(AccessPolicy.Public, WorkLane.Status, static context =>
-                context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["status"] = "live" })
-            )
-        );
-        routes.MapGetAndHead("/healthz/ready", server.Handle(AccessPolicy.Public, WorkLane.Status, GetReadinessAsync));
+        routes.MapGetAndHead("/healthz/live", Handle(GetLivenessAsync));
+        routes.MapGetAndHead("/healthz/ready", Handle(GetReadinessAsync));
+
+        RequestDelegate Handle(Func<RequestContext, Task<Problem?>> handler) =>
+            server.Handle(AccessPolicy.Public, WorkLane.Status, handler, isNeverShed: true);
     }
+
+    private static Task<Problem?> GetLivenessAsync(RequestContext context) =>
+        context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["status"] = "live" });
 
     private static async Task<Problem?> GetReadinessAsync(RequestContext context)
     {

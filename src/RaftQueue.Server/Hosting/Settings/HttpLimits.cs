@@ -6,7 +6,7 @@ namespace RaftQueue.Server.Hosting;
 public sealed record HttpLimits
 {
     [Range(1, 1_000_000)]
-    public int MaxConnections { get; init; } = 3_000;
+    public int MaxConnections { get; init; } = 5_000;
 
     /// <summary>
     /// The maximum total size of the request bodies in flight, in MiB. Above it, bodies larger than 16 KiB wait for up to 2 s and

@@ -18,6 +18,8 @@ public sealed class FaktoryNode : IAsyncLifetime
 
     public HttpClient Http => _node.Http;
 
+    public Server.Hosting.RaftQueueHost Host => _node.Host;
+
     internal TestNode Node => _node;
 
     internal string Address => _node.Host.FaktoryAddress!;

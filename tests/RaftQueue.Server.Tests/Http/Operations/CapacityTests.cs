@@ -74,7 +74,7 @@ public sealed class CapacityTests : IAsyncLifetime
         JsonNode queues = await BoundAsync("queues");
         Assert.Equal("1 2 2 true", $"{queues["shard"]} {queues["used"]} {queues["limit"]} {queues["reached"]}");
         JsonArray bounds = (await Http.GetReplyAsync("/v1/cluster")).Json["capacity"]!.AsArray();
-        Assert.Equal(20, bounds.Count);
+        Assert.Equal(21, bounds.Count);
         await AssertMetricsAsync([.. bounds.Select(bound => $$"""limit{bound="{{bound!["bound"]}}"} {{bound["limit"]}}""")]);
     }
 

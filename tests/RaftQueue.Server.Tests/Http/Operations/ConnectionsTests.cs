@@ -13,7 +13,11 @@ public sealed class ConnectionsTests : IAsyncLifetime
     );
 
     private readonly TestNode _node = new(
-        new Dictionary<string, string?> { ["RaftQueue:HttpLimits:MaxConnections"] = $"{MaxConnections}" }
+        new Dictionary<string, string?>
+        {
+            ["RaftQueue:HttpLimits:MaxConnections"] = $"{MaxConnections}",
+            ["RaftQueue:HttpLimits:BodyGraceMs"] = "600000",
+        }
     );
     private readonly List<RawConnection> _held = [];
 
@@ -44,25 +48,14 @@ public sealed class ConnectionsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task IfAllConnectionsLongPollJobsCanBeFinishedButNotEnqueued()
+    public async Task IfAllConnectionsAreBusyJobsCanBeFinishedButNotEnqueued()
     {
         Assert.Equal(201, (await EnqueueAsync("begun")).Status);
         Reply leased = await _node.Http.PostAsync("/v1/leases", """{"queues":["begun"]}""");
         string token = leased.Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>();
         await WaitUntilAsync(() => Task.FromResult(_node.Host.Connections.Count == 0));
-        const string Body = """{"queues":["awaited"],"waitMs":60000}""";
         for (int i = 0; i < MaxConnections; i++)
-        {
-            _held.Add(await RawConnection.OpenAsync(_node.Host.Address));
-            await _held[^1]
-                .SendAsync(
-                    Encoding.ASCII.GetBytes(
-                        $"POST /v1/leases HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
-                            + $"Content-Length: {Body.Length}\r\n\r\n{Body}"
-                    )
-                );
-        }
-
+            _held.Add(await RawConnection.BeginUploadAsync(_node.Host.Address));
         await WaitUntilAsync(() => Task.FromResult(_node.Host.RequestsInFlight == MaxConnections));
         Assert.Equal(200, (await _node.Http.GetReplyAsync("/healthz/ready")).Status);
         Reply extended = await _node.Http.PostAsync(

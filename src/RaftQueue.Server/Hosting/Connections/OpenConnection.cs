@@ -1,4 +1,6 @@
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using RaftQueue.JobService;
 
 namespace RaftQueue.Server.Hosting;
@@ -25,6 +27,12 @@ public sealed class OpenConnection(ConnectionContext connection, long opened)
     /// work, and its requests do not protect it from eviction. See <see cref="OpenConnections.Assign"/>.
     /// </summary>
     public bool IsOverShare { get; internal set; }
+
+    internal long RequestCount { get; set; }
+
+    internal Socket? Socket => connection.Features.Get<IConnectionSocketFeature>()?.Socket;
+
+    internal CancellationToken Closed { get; } = connection.ConnectionClosed;
 
     /// <summary>The caller of the last authenticated request.</summary>
     internal Caller Caller { get; set; } = Caller.Anonymous;

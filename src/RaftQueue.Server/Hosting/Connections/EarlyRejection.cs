@@ -1,0 +1,104 @@
+using System.Net.Sockets;
+using System.Text;
+using RaftQueue.JobService;
+using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Endpoints;
+using RaftQueue.Server.Http;
+
+namespace RaftQueue.Server.Hosting;
+
+/// <summary>
+/// Sheds a plain HTTP request before the web server pays for its connection. It only peeks at the request,
+/// and grants nothing: whatever it does not recognize takes the ordinary path. Not thread-safe.
+/// </summary>
+internal sealed class EarlyRejection(ServerContext server, FloodBacklog flood)
+{
+    private static readonly Response ApiResponse = new(ProblemReplies.Write(NodeAdmission.Rejection));
+
+    /// <summary>The SDKs of both SQS protocols retry a 503 without a body.</summary>
+    private static readonly Response EmptyResponse = new([]);
+
+    private readonly byte[] _buffer = new byte[64 * 1024];
+
+    public enum Result
+    {
+        /// <summary>Nothing was read, and the web server must serve the connection.</summary>
+        Passed,
+
+        /// <summary>The connection awaits its first request, or another one after a rejection.</summary>
+        Held,
+
+        /// <summary>The socket must be closed.</summary>
+        Ended,
+    }
+
+    public Result Apply(Socket socket, bool hasCallerLeft, bool mayKeepOpen)
+    {
+        if (!hasCallerLeft && !server.Admission.IsShedding)
+            return Result.Passed;
+        socket.Blocking = false;
+        Span<byte> received = _buffer.AsSpan(0, socket.Receive(_buffer, SocketFlags.Peek, out SocketError error));
+        if (received.IsEmpty && error != SocketError.WouldBlock)
+            return Result.Ended;
+        if (received.IsEmpty && mayKeepOpen)
+            return Result.Held;
+        if (
+            !PeekedRequest.TryParse(received, out PeekedRequest request)
+            || Classify(request) is not var (route, shareName, response)
+            || server.Admission.FindQueue(route) is not { } queue
+        )
+            return Result.Passed;
+        if (hasCallerLeft)
+        {
+            server.Admission.CountAbandoned();
+            return Result.Ended;
+        }
+
+        if (!queue.RejectsNewConnection(shareName, queue.CostOf(request.Body.Length)))
+            return Result.Passed;
+        server.Admission.CountShed(route, shareName);
+        flood.Divert(socket);
+        bool keepsOpen = mayKeepOpen && request.IsKeepAlive;
+        byte[] bytes = keepsOpen ? response.KeepingOpen : response.Closing;
+        // Either call falls short only if the client has left or does not read.
+        bool isComplete =
+            socket.Receive(received, SocketFlags.None, out _) == received.Length
+            && socket.Send(bytes, SocketFlags.None, out _) == bytes.Length;
+        return keepsOpen && isComplete ? Result.Held : Result.Ended;
+    }
+
+    private (string Route, string ShareName, Response Response)? Classify(in PeekedRequest request)
+    {
+        (string method, string path, string? authorization) = (request.Method, request.Path, request.Authorization);
+        bool isSqs = method == "POST" && (path == "/" || SqsEndpoint.QueueOf(new(path)) is not null);
+        string? route = isSqs ? SqsEndpoint.Classify(request.SqsTarget, request.Body).Route : NodeAdmission.RouteOf(method, path);
+        string? shareName = "";
+        if (server.Tokens.Length > 0)
+            shareName = ShareNameOf(isSqs ? SqsEndpoint.AccessKeyId(authorization) : ClientProtocol.BearerToken(authorization));
+        return route is null || shareName is null
+            ? null
+            : (route, shareName, isSqs || method == "HEAD" ? EmptyResponse : ApiResponse);
+    }
+
+    /// <summary>Returns null for an invalid token, so that the ordinary path logs the failed authentication.</summary>
+    private string? ShareNameOf(ReadOnlySpan<char> token)
+    {
+        if (server.Services.Access.FindBySecret(token) is Caller caller)
+            return caller.ShareName ?? "";
+        return Authentication.FindConfigured(server, token) is null ? null : "";
+    }
+
+    private sealed class Response(byte[] problem)
+    {
+        public byte[] KeepingOpen { get; } = Encode(problem, "");
+
+        public byte[] Closing { get; } = Encode(problem, "Connection: close\r\n");
+
+        private static byte[] Encode(byte[] problem, string headers)
+        {
+            string type = problem.Length == 0 ? "" : $"Content-Type: {MediaTypes.Problem}\r\n";
+            headers += $"Content-Length: {problem.Length}\r\n{type}Retry-After: 1\r\n";
+            return [.. Encoding.ASCII.GetBytes($"HTTP/1.1 503 Service Unavailable\r\n{headers}\r\n"), .. problem];
+        }
+    }
+}

@@ -1,0 +1,130 @@
+using System.Net;
+using RaftQueue.Server.Hosting;
+using static RaftQueue.Server.Tests.Overload.SimulatedRoute;
+
+namespace RaftQueue.Server.Tests.Overload;
+
+/// <summary>All times are virtual, and the node completes 250 small requests per second.</summary>
+public sealed class AdmissionQueueTests
+{
+    private static readonly (int, string, int) Flood = (1, "", 1);
+    private static readonly (int, string, int) HalfLoad = (8, "", 1);
+
+    private readonly SimulatedRoute _route = new();
+
+    [Fact]
+    public void AFloodKeepsTheNodeBusyAndResponsiveAndLeavesNoTrace()
+    {
+        _route.Run(12_000, Flood);
+        List<Call> during = _route.Run(2_000, Flood);
+        Assert.InRange(_route.QueueingMs, 1, 250);
+        _route.Run(1_000, HalfLoad);
+        List<Call> after = _route.Run(3_000, HalfLoad);
+        Assert.InRange(during.Count(call => call.DurationMs <= 600), 450, 550);
+        Assert.All(after, call => Assert.InRange(call.DurationMs, 0, 20));
+        Assert.Null(_route.Queue.Enter("", cost: 1, ageMs: 0)!.Turn);
+    }
+
+    [Fact]
+    public void BurstsWaitInsteadOfBeingRejected()
+    {
+        for (int burst = 0; burst < 8; burst++)
+        {
+            for (int i = 0; i < 250; i++)
+                _route.Send();
+            _route.Run(1_500);
+        }
+
+        Assert.All(_route.Calls, call => Assert.InRange(call.DurationMs, 0, 1_500));
+    }
+
+    [Fact]
+    public void AFailoverRejectsNothing()
+    {
+        _route.Run(2_000, HalfLoad);
+        _route.Stall(900);
+        _route.Run(6_000, HalfLoad);
+        Assert.DoesNotContain(_route.Calls, call => call.IsRejected);
+    }
+
+    [Fact]
+    public void AQuietTokenIsServedBesideAFloodOfBatches()
+    {
+        (int, string, int)[] loads = [(10, "noisy", 12), (25, "quiet", 1)];
+        _route.Run(15_000, loads);
+        ILookup<string, Call> calls = _route.Run(3_000, loads).ToLookup(call => call.Token);
+        _route.Run(1_000, loads);
+        Assert.All(calls["quiet"], call => Assert.InRange(call.DurationMs, 0, 400));
+        Assert.DoesNotContain(_route.Calls, call => call is { Token: "quiet", IsRejected: true });
+        Assert.Contains(calls["noisy"], call => call.IsRejected);
+        Assert.False(_route.Queue.RejectsNewConnection("quiet", cost: 1));
+        Assert.True(_route.Queue.RejectsNewConnection("noisy", cost: 12));
+    }
+
+    [Theory]
+    [InlineData(400)]
+    [InlineData(2_000)]
+    public void SlowDisksAreNoOverload(int commitMs)
+    {
+        _route.Run(2_000, HalfLoad);
+        (_route.CommitMs, _route.LatencyMs) = (commitMs, 2 * commitMs);
+        _route.Run(20_000, HalfLoad);
+        Assert.DoesNotContain(_route.Calls, call => call.IsRejected);
+    }
+
+    [Theory]
+    [InlineData(150)]
+    [InlineData(300)]
+    public void ANodeFarFromItsLeaderRecoversFromAStall(int latencyMs)
+    {
+        _route.LatencyMs = latencyMs;
+        _route.Run(2_000, HalfLoad);
+        _route.Stall(1_000);
+        _route.Run(10_000, HalfLoad);
+        Assert.All(_route.Run(2_000, HalfLoad), call => Assert.InRange(call.DurationMs, 0, latencyMs + 20));
+    }
+
+    [Fact]
+    public void RequestsThatAreAlwaysSlowAreNoOverload()
+    {
+        _route.LatencyMs = 1_000;
+        _route.Run(60_000, (100, "", 1));
+        Assert.DoesNotContain(_route.Calls, call => call.IsRejected);
+    }
+
+    [Fact]
+    public void RequestsThatEachTakeASecondAreLimitedToo()
+    {
+        var route = new SimulatedRoute { MsPerCost = 16 };
+        route.Run(60_000, (200, "", 64));
+        Assert.InRange(route.QueueingMs, 0, 5_000);
+        Assert.Contains(route.Calls, call => call.IsRejected);
+    }
+
+    [Fact]
+    public void StuckRequestsDoNotBlockTheOthersForever()
+    {
+        _route.Stall(1_000);
+        _route.Send();
+        _route.Run(1_100);
+        for (int i = 0; i < 50; i++)
+            Assert.NotNull(_route.Queue.Enter("", cost: 1, ageMs: 0)!.Turn);
+        _route.Send();
+        _route.Run(9_000);
+        Assert.InRange(_route.Calls[^1].DurationMs, 0, 9_000);
+    }
+
+    [Fact]
+    public void HandshakesOfAQuietHostGoFirstAndThenTheNewest()
+    {
+        var waiting = new WaitingHandshakes<string>();
+        waiting.Add("flood 1", IPAddress.Loopback, nowMs: 0);
+        waiting.Add("probe", IPAddress.IPv6Loopback, nowMs: 1);
+        waiting.Add("flood 2", IPAddress.Loopback, nowMs: 2);
+        waiting.Add("flood 3", IPAddress.Loopback, nowMs: 3);
+        Assert.Equal(("probe", "flood 3"), (waiting.TakeNext(), waiting.TakeNext()));
+        const long Later = WaitingHandshakes<string>.MaxWaitMs;
+        Assert.Equal(("flood 1", null), (waiting.TakeExpired(Later), waiting.TakeExpired(Later)));
+        Assert.Equal(("flood 2", null), (waiting.TakeNext(), waiting.TakeNext()));
+    }
+}

@@ -1,0 +1,103 @@
+using System.Net;
+using System.Net.Sockets;
+using RaftQueue.Server.Hosting;
+using RaftQueue.Server.Tests.Support;
+
+namespace RaftQueue.Server.Tests.Overload;
+
+public sealed class ListenerTests(TestNode node) : IClassFixture<TestNode>
+{
+    [Theory]
+    [InlineData("HTTP/1.1\r\ncontent-length: 2\r\n\r\n{}", true)]
+    [InlineData("HTTP/1.1\r\nConnection: close\r\n\r\n", false)]
+    [InlineData("HTTP/1.0\r\n\r\n", false)]
+    [InlineData("HTTP/1.1\r\nContent-Length: 2\r\n\r\n{", null)]
+    [InlineData("HTTP/1.1\r\nContent-Length: 2\r\nContent-Length: 2\r\n\r\n{}", null)]
+    [InlineData("HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n", null)]
+    [InlineData("HTTP/1.1\r\n\r\nGET / HTTP/1.1\r\n\r\n", null)]
+    [InlineData("HTTP/1.1\r\nHost: a\r\n", null)]
+    public void OnlyOneCompleteRequestIsRejectedEarly(string rest, bool? isKeepAlive)
+    {
+        byte[] bytes = Encoding.ASCII.GetBytes($"POST /v1/queues/q/jobs?waitMs=0 {rest}");
+        Assert.Equal(isKeepAlive, PeekedRequest.TryParse(bytes, out PeekedRequest request) ? request.IsKeepAlive : null);
+        if (isKeepAlive is not null)
+            Assert.Equal("POST /v1/queues/*/jobs", NodeAdmission.RouteOf(request.Method, request.Path));
+    }
+
+    /// <summary>
+    /// A parameter in the name would create an admission queue for each of its values. Finishing work has no queue.
+    /// </summary>
+    [Fact]
+    public void NoRouteNameContainsAParameter() =>
+        Assert.Equal(
+            ["/v1/cluster/members/{id}"],
+            node.Host.Routes.Select(route => route.RoutePattern.RawText!)
+                .Where(path => NodeAdmission.RouteOf("GET", path).Contains('{', StringComparison.Ordinal))
+        );
+
+    [Fact]
+    public async Task OnlyAFloodingHostIsDivertedAndOnlyDuringTheOverload()
+    {
+        using Socket listener = WebHosting.CreateListenSocket(new IPEndPoint(IPAddress.Loopback, 0));
+        listener.Listen();
+        using var log = new RecordedLog();
+        using var flood = new FloodBacklog(listener, log);
+        List<Socket> diverted = [];
+        using Socket first = await ConnectAndAcceptAsync("127.0.0.2");
+        flood.Divert(first);
+        flood.Poll(isShedding: true, nowMs: 0, diverted.Add);
+        for (int i = 0; i < 10; i++)
+        {
+            Connect("127.0.0.2");
+            (await ConnectAndAcceptAsync("127.0.0.3")).Dispose();
+        }
+
+        Assert.Throws<SocketException>(() => WebHosting.CreateListenSocket(listener.LocalEndPoint!));
+        flood.Poll(isShedding: false, nowMs: 1, diverted.Add);
+        Assert.Equal(10, diverted.Count);
+        diverted.ForEach(socket => socket.Dispose());
+        flood.Poll(isShedding: false, nowMs: 5_000, diverted.Add);
+        Assert.False(flood.IsActive);
+        (await ConnectAndAcceptAsync("127.0.0.2")).Dispose();
+        Assert.Empty(log.Lines);
+
+        void Connect(string host)
+        {
+            using var client = new TcpClient(new IPEndPoint(IPAddress.Parse(host), 0));
+            client.Connect((IPEndPoint)listener.LocalEndPoint!);
+        }
+
+        async Task<Socket> ConnectAndAcceptAsync(string host)
+        {
+            Connect(host);
+            Socket accepted = await listener.AcceptAsync().WaitAsync(TimeSpan.FromSeconds(30));
+            Assert.Equal(host, $"{((IPEndPoint)accepted.RemoteEndPoint!).Address}");
+            return accepted;
+        }
+    }
+
+    [Fact]
+    public async Task AnOverloadIsLoggedOnceAndExported()
+    {
+        using var log = new RecordedLog();
+        var clock = new ManualClock();
+        var admission = new NodeAdmission(node.Host.Node, clock, log);
+        for (int second = 0; second < 200; second++)
+        {
+            if (second < 100)
+                admission.CountShed("POST /v1/queues/*/jobs", "billing");
+            admission.Sweep();
+            clock.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Collection(
+            log.Lines,
+            line => Assert.Matches("is overloaded .* of the token 'billing'", line),
+            line => Assert.Contains("after 100 requests were shed", line, StringComparison.Ordinal)
+        );
+        node.Host.Server.Admission.CountShed("GET /v1/cluster", "");
+        string[] metrics = (await node.Http.GetReplyAsync("/metrics")).Text.Split('\n');
+        Assert.Contains("raftqueue_overloaded{} 1", metrics);
+        Assert.Contains("raftqueue_requests_shed_total{} 1", metrics);
+    }
+}

@@ -206,3 +206,4 @@
         - href: decisions/0045-the-value-check-compares-public-members.md
         - href: decisions/0046-one-interface-for-applications.md
         - href: decisions/0047-push-delivery-has-a-window-per-queue.md
+        - href: decisions/0048-overload.md

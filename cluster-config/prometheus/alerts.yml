@@ -109,6 +109,15 @@ groups:
           summary: Node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} keeps losing its connection to node {{ $labels.node_id }}.
           runbook: docs/operations/runbooks.md#22-nodes-reconnect-frequently
 
+      - alert: RaftQueueOverloaded
+        expr: raftqueue_overloaded == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} is overloaded and rejects requests.
+          runbook: docs/operations/runbooks.md#24-a-node-is-overloaded
+
       - alert: RaftQueueStateInDoubt
         expr: max without (shard) (raftqueue_shard_in_doubt) == 1
         for: 1m

@@ -99,3 +99,19 @@ tests:
             exp_annotations:
               summary: Node a1 of cluster a keeps losing its connection to node 2.
               runbook: docs/operations/runbooks.md#22-nodes-reconnect-frequently
+
+  - name: overload
+    interval: 1m
+    input_series:
+      - series: 'raftqueue_overloaded{raftqueue_cluster="a", instance="a1"}'
+        values: 1x8 0x5
+    alert_rule_test:
+      - { alertname: RaftQueueOverloaded, eval_time: 4m, exp_alerts: [] }
+      - { alertname: RaftQueueOverloaded, eval_time: 11m, exp_alerts: [] }
+      - alertname: RaftQueueOverloaded
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { severity: warning, raftqueue_cluster: a, instance: a1 }
+            exp_annotations:
+              summary: Node a1 of cluster a is overloaded and rejects requests.
+              runbook: docs/operations/runbooks.md#24-a-node-is-overloaded

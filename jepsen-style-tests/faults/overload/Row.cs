@@ -24,7 +24,7 @@ internal sealed record Row(string Name, Workload Workload, Action<Trial> Run, bo
 
         Action<Trial> Floods(params (double Load, int? MinPercent)[] targets)
         {
-            (double, int?)[] others = isCurve ? [(0.5, null), (1, null), (2, null), (5, null)] : [];
+            (double, int?)[] others = isCurve ? [(0.5, null), (1, null), (2, null)] : [];
             return trial => Flood.Run(trial, [.. targets.UnionBy(others, phase => phase.Item1).Order()]);
         }
     }

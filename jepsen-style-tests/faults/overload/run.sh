@@ -5,7 +5,7 @@
 #   jepsen-style-tests/faults/overload/run.sh [--runs N] [--curve] [ROW…]
 #
 # ../../README.md lists the rows. Each target applies to the median of N runs, and needs an otherwise idle machine. --curve also
-# measures the loads that have no target.
+# measures half the capacity, and the capacity itself.
 #
 # Needs root, the CPU controller of cgroup v1 or v2, iproute2, openssl, node, npm and python3-aiohttp. Ends with
 # "N passed, N failed".

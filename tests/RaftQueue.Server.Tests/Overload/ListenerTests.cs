@@ -1,5 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging.Abstractions;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Tests.Support;
 
@@ -74,6 +76,23 @@ public sealed class ListenerTests(TestNode node) : IClassFixture<TestNode>
             Assert.Equal(host, $"{((IPEndPoint)accepted.RemoteEndPoint!).Address}");
             return accepted;
         }
+    }
+
+    /// <summary>Without free descriptors, every accept fails until the gate closes or passes on its connections.</summary>
+    [Fact]
+    public async Task HeldConnectionsAreServedWhileAcceptingFails()
+    {
+        using Socket socket = WebHosting.CreateListenSocket(new IPEndPoint(IPAddress.Loopback, 0));
+        socket.Listen();
+        using var client = new TcpClient();
+        await client.ConnectAsync((IPEndPoint)socket.LocalEndPoint!);
+        using var flood = new FloodBacklog(socket, NullLogger.Instance);
+        using var gate = new TlsGate(node.Host.Server.Admission, flood);
+        gate.Add(await socket.AcceptAsync());
+        using Socket failing = WebHosting.CreateListenSocket(new IPEndPoint(IPAddress.Loopback, 0)); // it does not listen
+        await using var listener = new SheddingListener(failing, new(new(), NullLogger.Instance), gate, flood, node.Host.Server);
+        await using ConnectionContext? served = await listener.AcceptAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(30));
+        Assert.Equal(((IPEndPoint)client.Client.LocalEndPoint!).Port, ((IPEndPoint)served!.RemoteEndPoint!).Port);
     }
 
     [Fact]

@@ -26,6 +26,7 @@ internal sealed class SheddingListener(
     private Task<Socket>? _accepting;
     private int _passedInTurn;
     private long _pollsAtMs;
+    private bool _hasFailed;
     private volatile bool _isUnbound;
 
     public EndPoint EndPoint { get; } = listener.LocalEndPoint!;
@@ -46,7 +47,7 @@ internal sealed class SheddingListener(
             Socket? socket = null;
             try
             {
-                socket = await NextAsync();
+                socket = TakeAfterFailure() ?? await NextAsync();
                 socket.NoDelay = true;
                 return contexts.Create(socket);
             }
@@ -60,6 +61,7 @@ internal sealed class SheddingListener(
                         is SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.ConnectionAborted }
                 )
                     continue;
+                _hasFailed = true;
                 ServerLog.AcceptFailed(server.Logger, exception, exception.Message);
                 await Task.Delay(PauseAfterErrorMs, CancellationToken.None);
             }
@@ -81,6 +83,17 @@ internal sealed class SheddingListener(
     {
         contexts.Dispose();
         return UnbindAsync();
+    }
+
+    /// <summary>The gate's connections may hold the last descriptors, so they go first after an accept has failed.</summary>
+    private Socket? TakeAfterFailure()
+    {
+        if (!_hasFailed)
+            return null;
+        gate.Poll();
+        Socket? socket = gate.TakeNext();
+        _hasFailed = socket is not null;
+        return socket;
     }
 
     private async ValueTask<Socket> NextAsync()

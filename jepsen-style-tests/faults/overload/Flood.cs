@@ -20,6 +20,8 @@ internal static class Flood
         double calmRate = workers.JobsPerSecond(Clock.Now - 2, Clock.Now);
         Report report = trial.Report;
         report.Measure("workers' calm rate in jobs/s", calmRate);
+        if (phases.Length == 0)
+            return;
         long term = (long)trial.Shard["term"]!;
 
         // Without tokens, a node cannot distinguish quiet enqueues from a flood of enqueues.

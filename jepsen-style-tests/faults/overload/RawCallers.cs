@@ -62,7 +62,7 @@ internal sealed class RawCallers(Trial trial, Workload workload, string? token =
         if (!_idle[node].TryPop(out RawConnection? connection))
         {
             IPAddress host = IsProbe ? IPAddress.Loopback : new([127, 0, 1, (byte)(1 + (number % Hosts))]);
-            connection = new RawConnection(host, trial.Nodes[node].Address.Port, trial.Tls);
+            connection = new RawConnection(host, trial.Nodes[node].Address.Port, trial.Trust);
         }
 
         int status = await connection.ExchangeAsync(workload.Encode(attempt.Name, token), timeoutSeconds);

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
 
 namespace RaftQueue.Overload;
 
@@ -10,7 +11,7 @@ namespace RaftQueue.Overload;
 /// An HTTP connection that costs much less than one of <see cref="HttpClient"/>, so that one core can abandon thousands of them
 /// per second. It connects with its first request.
 /// </summary>
-internal sealed class RawConnection(IPAddress source, int port, SslClientAuthenticationOptions? tls) : IDisposable
+internal sealed class RawConnection(IPAddress source, int port, X509ChainPolicy? trust) : IDisposable
 {
     private const int BindAddressNoPort = 24; // IP_BIND_ADDRESS_NO_PORT of linux/in.h
 
@@ -27,17 +28,9 @@ internal sealed class RawConnection(IPAddress source, int port, SslClientAuthent
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(timeoutSeconds));
         try
         {
-            if (_stream is null)
-            {
-                _socket.SetRawSocketOption((int)SocketOptionLevel.IP, BindAddressNoPort, BitConverter.GetBytes(1));
-                _socket.Bind(new IPEndPoint(source, 0));
-                await _socket.ConnectAsync(IPAddress.Loopback, port, timeout.Token);
-                _stream = tls is null ? new NetworkStream(_socket) : new SslStream(new NetworkStream(_socket));
-                if (_stream is SslStream secure)
-                    await secure.AuthenticateAsClientAsync(tls!, timeout.Token);
-            }
-
-            await _stream.WriteAsync(request, timeout.Token);
+            if (_stream is null && !await TryConnectAsync(timeout.Token))
+                return 0;
+            await _stream!.WriteAsync(request, timeout.Token);
             int length = await _stream.ReadAsync(_buffer, timeout.Token);
             if (length == 0)
                 return 0;
@@ -58,6 +51,27 @@ internal sealed class RawConnection(IPAddress source, int port, SslClientAuthent
     {
         _stream?.Dispose();
         _socket.Dispose();
+    }
+
+    private async Task<bool> TryConnectAsync(CancellationToken timeout)
+    {
+        _socket.SetRawSocketOption((int)SocketOptionLevel.IP, BindAddressNoPort, BitConverter.GetBytes(1));
+        _socket.Bind(new IPEndPoint(source, 0));
+        // Most connections of a flood time out here, and throwing that many exceptions would saturate the callers.
+        Task connecting = _socket.ConnectAsync(IPAddress.Loopback, port, timeout).AsTask();
+        await connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!connecting.IsCompletedSuccessfully)
+            return false;
+        _stream = trust is null ? new NetworkStream(_socket) : new SslStream(new NetworkStream(_socket));
+        if (_stream is not SslStream secure)
+            return true;
+        // A new name forces a full handshake. With an IP address, or with resumption disabled, .NET would also create an OpenSSL
+        // context for each connection, which costs more than the handshake.
+        await secure.AuthenticateAsClientAsync(
+            new() { TargetHost = $"{Guid.NewGuid():N}.node.test", CertificateChainPolicy = trust },
+            timeout
+        );
+        return true;
     }
 
     /// <summary>A node writes the whole head at once, and loopback does not split it.</summary>

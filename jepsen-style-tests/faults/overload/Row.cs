@@ -7,6 +7,8 @@ internal sealed record Row(string Name, Workload Workload, Action<Trial> Run, bo
     {
         return
         [
+            new("calm-single", Workload.Jobs(1), trial => Flood.Run(trial, [])),
+            new("calm-batches", Workload.Jobs(200), trial => Flood.Run(trial, [])),
             new("stall", Workload.Jobs(1), trial => Stall.Run(trial, rawLoad: 0.6)),
             new("stall-https", Workload.Jobs(1), trial => Stall.Run(trial, rawLoad: 0.2), UsesTls: true),
             new("single", Workload.Jobs(1), Floods((2, 25))),

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -36,15 +35,11 @@ internal sealed class Trial : IDisposable
             RevocationMode = X509RevocationMode.NoCheck,
         };
         trust.CustomTrustStore.ImportFromPemFile($"{scratch}/node.crt");
-        Tls = row.UsesTls
-            ? new()
-            {
-                TargetHost = "127.0.0.1",
-                CertificateChainPolicy = trust,
-                AllowTlsResume = false,
-            }
-            : null;
-        _http = new HttpClient(new SocketsHttpHandler { SslOptions = Tls }) { Timeout = TimeSpan.FromSeconds(15) };
+        Trust = row.UsesTls ? trust : null;
+        _http = new HttpClient(new SocketsHttpHandler { SslOptions = { CertificateChainPolicy = trust } })
+        {
+            Timeout = TimeSpan.FromSeconds(15),
+        };
         if (row.UsesTokens)
             _http.DefaultRequestHeaders.Authorization = new("Bearer", AdminToken);
     }
@@ -57,7 +52,8 @@ internal sealed class Trial : IDisposable
 
     public ThrottledNode[] Nodes { get; }
 
-    public SslClientAuthenticationOptions? Tls { get; }
+    /// <summary>Accepts the nodes' certificate. Null for plain HTTP.</summary>
+    public X509ChainPolicy? Trust { get; }
 
     public JsonNode Shard => Call("GET /v1/cluster")["shards"]![0]!;
 

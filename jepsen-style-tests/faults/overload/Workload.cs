@@ -23,7 +23,7 @@ internal sealed record Workload(string Request, Func<string, string> BodyOf, int
         string request = $"POST /v1/queues/{queue}/jobs";
         return count == 1
             ? new(request, name => $$"""{"payload":"{{name}}"}""", count, Callers: 96)
-            : new(request, name => $$"""{"jobs":[{"type":"first","payload":"{{name}}"}{{others}}]}""", count, Callers: 12);
+            : new(request, name => $$"""{"jobs":[{"type":"first","payload":"{{name}}"}{{others}}]}""", count, Callers: 36);
     }
 
     public static Workload Reads(string path) => new($"GET {path}", _ => "", JobsPerRequest: 0, Callers: 96);

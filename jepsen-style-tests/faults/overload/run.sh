@@ -36,7 +36,7 @@ publish "$scratch/bin"
 # A system's policy may select a key exchange that costs three times as much as the default.
 export OPENSSL_CONF=/dev/null {SSL_CERT_FILE,RAFTQUEUE_CA,NODE_EXTRA_CA_CERTS}="$scratch/node.crt"
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$scratch/node.key" -out "$scratch/node.crt" \
-  -subj /CN=node -addext subjectAltName=IP:127.0.0.1 >"$log" 2>&1 || abort "the certificate is created" "$log"
+  -subj /CN=node -addext 'subjectAltName=IP:127.0.0.1,DNS:*.node.test' >"$log" 2>&1 || abort "the certificate is created" "$log"
 
 # The suite changes no existing group, so with version 2 the root must already delegate the controller, as systemd's does.
 if grep -qsw cpu /sys/fs/cgroup/cgroup.subtree_control; then

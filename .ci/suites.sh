@@ -30,6 +30,7 @@ client=(src/RaftQueue.{Client,Extensions.Hosting})
 deployment=(src/RaftQueue.{Transport,Server/Hosting} src/RaftQueue/{Commands,Init})
 integration=tests/integration
 faults=jepsen-style-tests/faults
+compatibility=jepsen-style-tests/compatibility
 case "$mode" in
   core) short=" --short" minutes=1 ;;
   soak) short="" minutes="${SOAK_MINUTES:-60}" ;;
@@ -77,6 +78,8 @@ suite smoke       program  $integration/smoke/run.py         "${deployment[@]}"
 suite typescript  program  clients/typescript/test/ci.sh     clients/typescript docs/{README,guides/typescript}.md "${http[@]}" \
                                                              samples/import/typescript docs/guides/typescript
 
+suite previous-packages both $compatibility/packages.sh      src/RaftQueue*
+suite previous-logs     both "$compatibility/logs.sh $((8 * minutes))" "${node[@]}" jepsen-style-tests/Simulation
 suite upgrade     program  $faults/upgrade/run.sh            "${node[@]}"
 suite simulation  -        "jepsen-style-tests/Simulation/run.sh $minutes" "${node[@]}"
 suite compose     program  $faults/compose/run.sh            Dockerfile .dockerignore docker-compose.cluster.yml \
@@ -92,6 +95,7 @@ suite systemd     program  "$faults/systemd/run.sh$short"    cluster-config/{sys
 suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm docs/operations/kubernetes.md "${deployment[@]}"
 
 suite conformance program  $integration/conformance/run.sh   clients "${client[@]}" "${http[@]}"
+suite previous-clients program $compatibility/clients.sh     clients "${client[@]}" "${http[@]}"
 suite python      program  clients/python/tests/ci.sh        {clients,samples,samples/import}/python docs/README.md \
                                                              docs/guides/python{.md,} "${http[@]}"
 suite gray        program  "$faults/gray/run.sh$short${short:+ --plain}" "${node[@]}" \

@@ -21,6 +21,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
+          fetch-depth: 0 # the previous release is built from the history
           persist-credentials: false
       - run: .github/debian/run.sh timeout 105m .ci/run ${{ inputs.suites || 'core' }} # ends in time to upload the logs
       - if: failure()

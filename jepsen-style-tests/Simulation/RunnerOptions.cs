@@ -15,8 +15,8 @@ internal sealed class RunnerOptions(ParseResult result)
                                       shrink failures; can be combined with the modes above
           --slow N [--replay R]       require progress in N clusters whose disk and link latencies FsCheck generates; can be
                                       combined with the modes above
-          --waiting N [--replay R]    check bounded waiting in N clusters whose limits, jobs and workers FsCheck generates; can be
-                                      combined with the modes above
+          --waiting N [--replay R]    check bounded waiting in 2N clusters whose limits, jobs and workers FsCheck generates; can
+                                      be combined with the modes above
           --seed SEED [--verbose] [--schedule FILE]
                                       replay one seed; --verbose prints every event, --schedule replaces the generated faults
           --schedule FILE [--verbose] without --seed: replay the whole run that a failure saved to a file
@@ -26,6 +26,7 @@ internal sealed class RunnerOptions(ParseResult result)
                                       report how many ordinary seeds it takes to catch each mutant
         options:
           --workers N                 number of threads, each with its own cluster (default: number of cores)
+          --save-logs DIRECTORY       with only --fixed: run at the previous cluster version, and save the logs for a replay
           --mutant MUTANT             activate a mutant for --seed, --schedule or --shrink (mutant build only)
         exit code: 0 all passed, 1 something failed, 2 usage error
         """;
@@ -68,6 +69,8 @@ internal sealed class RunnerOptions(ParseResult result)
     /// </summary>
     public IReadOnlyList<string>? MutantNames { get; } = result.GetValue<bool>("--mutants") ? result.UnmatchedTokens : null;
 
+    public string? SaveLogs { get; } = result.GetValue<string>("--save-logs");
+
     public bool Plain { get; } = result.GetValue<bool>("--plain");
 
     public string? MutantName { get; } = result.GetValue<string>("--mutant");
@@ -100,6 +103,7 @@ internal sealed class RunnerOptions(ParseResult result)
             Checked("--schedule", File.Exists, NoFile),
             Checked("--shrink", text => Integer(text) is not null || File.Exists(text), NoFile),
             new Option<string>("--mutant") { AllowMultipleArgumentsPerToken = true },
+            new Option<string>("--save-logs"),
             new Option<bool>("--mutants"),
             new Option<bool>("--plain"),
             new Option<bool>("--verbose"),
@@ -152,6 +156,10 @@ internal sealed class RunnerOptions(ParseResult result)
             return "--replay requires --property, --slow or --waiting";
         if (Verbose && Seed is null && !fromFile)
             return "--verbose requires --seed or --schedule";
+        bool isOnlyFixed =
+            Fixed is not null && Minutes is null && Corpus is null && (Seeds ?? Property ?? Slow ?? Waiting) is null;
+        if (SaveLogs is not null && !isOnlyFixed)
+            return "--save-logs requires --fixed as the only mode";
         if (Plain && MutantNames is null)
             return "--plain requires --mutants";
         return MutantName is not null && (many || MutantNames is not null)

@@ -46,7 +46,11 @@ internal sealed class SeedRunner(RunnerOptions options, IReadOnlyList<ulong> cor
         for (ulong i = 0; i < options.Slow; i++)
             _scenarios.Enqueue((SlowProperty.FindFailure, _nextReplay + i));
         for (ulong i = 0; i < options.Waiting; i++)
+        {
             _scenarios.Enqueue((WaitingProperty.FindFailure, _nextReplay + i));
+            _scenarios.Enqueue((WaitingProperty.FindUnevenFailure, _nextReplay + i));
+        }
+
         _watch.Start();
         List<Thread> workers = [];
         for (int i = 0; i < options.Workers; i++)

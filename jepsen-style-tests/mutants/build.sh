@@ -10,6 +10,9 @@ conflicts="$(cat "${patches[@]}" | git apply --check 2>&1)" || {
   exit 1
 }
 
+# The mutants and previous-logs suites can run at the same time. The compiler server must not inherit the lock.
+mkdir -p out && exec {lock}>out/mutants.lock && flock "$lock" || exit 1
+
 sources() { tar -c --sort=name --exclude=.git --exclude=bin --exclude=obj --exclude=out "$@" .; }
 
 hash="$(sources --mtime=@0 | sha256sum)"
@@ -19,4 +22,4 @@ if [ "$hash" != "$(cat out/mutants/sources.sha256 2>/dev/null)" ]; then
   sources | tar -x -C out/mutants && git apply --directory=out/mutants "${patches[@]}" || exit 1
   echo "$hash" >out/mutants/sources.sha256
 fi
-dotnet build -c Mutants -v q -nologo -p:RunAnalyzers=false "out/mutants/$1"
+dotnet build -c Mutants -v q -nologo -p:RunAnalyzers=false "out/mutants/$1" {lock}>&-

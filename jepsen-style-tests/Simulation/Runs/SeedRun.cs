@@ -178,6 +178,8 @@ internal sealed partial class SeedRun : IDisposable
 
     public int Entries => _watch.Entries;
 
+    public IEnumerable<IReadOnlyList<ReadOnlyMemory<byte>>> Logs => _watch.Logs;
+
     public PagesCompared Pages => _watch.Pages.Compared;
 
     private long Now => _cluster.Clock.MonotonicMicroseconds;

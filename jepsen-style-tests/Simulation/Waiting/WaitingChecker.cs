@@ -3,8 +3,8 @@ using RaftQueue.Checkers;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Checks bounded waiting (P7) from what the workers of a <see cref="WaitingRun"/> observe. It knows nothing about shards. Every
-/// kind of job has a backlog throughout the run, and the checker counts how often the first job of each kind is passed over.
+/// Checks bounded waiting (P7) from what the workers of a <see cref="WaitingRun"/> observe. It counts how often the first job
+/// of each kind is passed over, and measures how long that job waits while nothing uses its permits.
 /// </summary>
 internal sealed class WaitingChecker(WaitingCase waiting)
 {
@@ -22,8 +22,41 @@ internal sealed class WaitingChecker(WaitingCase waiting)
     private readonly long[] _sequences = [.. Enumerable.Range(0, waiting.Kinds.Length).Select(kind => (long)kind)];
     private readonly Dictionary<(int Kind, int Rival), (int Count, long AtMs)> _inOrder = [];
     private readonly Dictionary<(int Queue, int Limit, int Rival), (int Count, long AtMs)> _inTurns = [];
-    private readonly Dictionary<(int Kind, int Limit), (int Count, long AtMs)> _byFewerLimits = [];
+    private readonly Dictionary<(int Kind, int Limit), (int Count, long AtMs)> _byLaterJobs = [];
+    private readonly int[] _ready = [.. waiting.Kinds.Select(kind => kind.ArrivesAtMs > 0 ? 0 : kind.Count ?? int.MaxValue)];
+    private readonly int[] _runningLong = new int[waiting.Limits.Length];
+    private readonly long?[] _idleSinceMs = new long?[waiting.Kinds.Length];
+
+    /// <summary>
+    /// The kinds that have waited for earlier long jobs ever since they arrived, with no rival of fewer limits.
+    /// </summary>
+    private readonly HashSet<int> _mustNotReserve = [];
     private long _lastTurn = waiting.Kinds.Length;
+
+    /// <summary>Records that the jobs of a kind have been enqueued during the run.</summary>
+    public void Arrive(int kind)
+    {
+        _ready[kind] = waiting.Kinds[kind].Count ?? int.MaxValue;
+        if (WaitsForLongJobs(kind))
+            _mustNotReserve.Add(kind);
+    }
+
+    /// <summary>A job that has free permits and an idle worker starts, unless another job may reserve one of them.</summary>
+    public void CheckIdlePermits(IReadOnlySet<int> idleQueues, long nowMs)
+    {
+        foreach ((int kind, WaitingCase.JobKind job) in waiting.Kinds.Index())
+        {
+            bool isIdle =
+                _ready[kind] > 0
+                && idleQueues.Contains(job.Queue)
+                && job.Limits.All(limit => HasRoom(limit, nowMs))
+                && !WaitingWithSeveralLimits().Any(other => other != kind && MayReserveAgainst(other, job));
+            _idleSinceMs[kind] = isIdle ? _idleSinceMs[kind] ?? nowMs : null;
+            // Another queue's turn can keep a permit for twice as long as that queue's workers are busy.
+            long idleMs = nowMs - _idleSinceMs[kind] ?? 0;
+            Require.That(idleMs <= 20_000 + (3L * waiting.MaxJobMs), $"P7: {job} waited {idleMs} ms beside idle permits");
+        }
+    }
 
     /// <summary>Records that a worker has received a job.</summary>
     /// <param name="idleQueues">The queues that are the first choice of a worker with a free slot.</param>
@@ -32,30 +65,51 @@ internal sealed class WaitingChecker(WaitingCase waiting)
         WaitingCase.JobKind started = waiting.Kinds[kind];
         for (int other = 0; other < waiting.Kinds.Length; other++)
         {
-            CheckOrder(other, kind, worker, nowMs);
-            if (!idleQueues.Contains(waiting.Kinds[other].Queue))
-                continue;
-            CheckTurns(waiting.Kinds[other], started, nowMs);
-            CheckSeveralLimits(other, kind, nowMs);
+            WaitingCase.JobKind job = waiting.Kinds[other];
+            bool hasIdleWorker = _ready[other] > 0 && idleQueues.Contains(job.Queue);
+            // A reservation can last as long as the longest job, so only similar durations bound the passes meanwhile.
+            if (waiting.IsEven)
+                CheckOrder(other, kind, worker, nowMs);
+            if (waiting.IsEven && hasIdleWorker)
+                CheckTurns(job, started, nowMs);
+            if (hasIdleWorker)
+                CheckSeveralLimits(other, kind, nowMs);
+            if (started.Limits.Length < job.Limits.Length && started.SharesLimitWith(job))
+                _mustNotReserve.Remove(other);
+            if (other == kind || (started.Queue == job.Queue && (waiting.HasGroups || Precedes(kind, other))))
+                _idleSinceMs[other] = null;
         }
 
         Reset(_inOrder, key => key.Kind == kind || UsesReservedPermit(started, waiting.Kinds[key.Kind]));
         Reset(_inTurns, key => key.Queue == started.Queue && started.Limits.Contains(key.Limit));
         if (!idleQueues.Contains(started.Queue))
             Reset(_inTurns, key => key.Queue == started.Queue && IsOwedTheWorkers(started, key.Limit));
-        Reset(_byFewerLimits, key => started.Limits.Length > 1 || Outranks(started, waiting.Kinds[key.Kind], key.Limit));
+        Reset(_byLaterJobs, key =>
+            (started.Limits.Length > 1 && !Precedes(key.Kind, kind)) || Outranks(started, waiting.Kinds[key.Kind], key.Limit)
+        );
+        _ready[kind]--;
         _sequences[kind] += waiting.Kinds.Length;
         _positions[kind] = waiting.HasGroups ? _lastTurn++ : _sequences[kind];
         foreach (int limit in started.Limits)
         {
             Require.That(!(++_running[limit] > waiting.Limits[limit].Concurrency), $"limit {limit} was exceeded");
+            _runningLong[limit] += started.DurationMs is null ? 0 : 1;
             // A rate is promised to reach 90%.
             _hasRoomFromMs[limit] = nowMs + (waiting.Limits[limit].IntervalMs * 10L / 9 ?? 0);
         }
     }
 
     /// <summary>Records that a worker is about to ack a job.</summary>
-    public void Finish(int kind) => Array.ForEach(waiting.Kinds[kind].Limits, limit => _running[limit]--);
+    public void Finish(int kind)
+    {
+        foreach (int limit in waiting.Kinds[kind].Limits)
+        {
+            _running[limit]--;
+            _runningLong[limit] -= waiting.Kinds[kind].DurationMs is null ? 0 : 1;
+        }
+
+        _mustNotReserve.RemoveWhere(other => !WaitsForLongJobs(other));
+    }
 
     /// <summary>A job whose limits have room precedes later queues of the request, lower priorities, and later turns.</summary>
     private void CheckOrder(int kind, int rival, WaitingCase.Worker worker, long nowMs)
@@ -63,8 +117,7 @@ internal sealed class WaitingChecker(WaitingCase waiting)
         WaitingCase.JobKind job = waiting.Kinds[kind];
         (int Queue, int Priority, long Position) RankOf(int each) =>
             (Array.IndexOf(worker.Queues, waiting.Kinds[each].Queue), -waiting.Kinds[each].Priority, _positions[each]);
-        bool HasRoom(int limit) => !(_running[limit] >= waiting.Limits[limit].Concurrency) && nowMs >= _hasRoomFromMs[limit];
-        bool CanStart(int each) => RankOf(each).Queue >= 0 && waiting.Kinds[each].Limits.All(HasRoom);
+        bool CanStart(int each) => RankOf(each).Queue >= 0 && waiting.Kinds[each].Limits.All(limit => HasRoom(limit, nowMs));
         // A scarce permit is promised to the backlog of the earliest queue and the highest priority, for which the pass counts.
         bool IsOwedThePermit(int each) =>
             CanStart(each)
@@ -88,16 +141,21 @@ internal sealed class WaitingChecker(WaitingCase waiting)
         Require.That(passes <= MaxPasses, $"P7: {job} waited while queue {rival.Queue} got {passes} turns at their limit");
     }
 
-    /// <summary>A job that needs several permits is not starved by younger jobs that need fewer.</summary>
+    /// <summary>A job that needs several permits is not starved by later jobs, however many they need.</summary>
     private void CheckSeveralLimits(int kind, int rival, long nowMs)
     {
         (WaitingCase.JobKind job, WaitingCase.JobKind started) = (waiting.Kinds[kind], waiting.Kinds[rival]);
-        bool isYounger = (-started.Priority, _sequences[rival]).CompareTo((-job.Priority, _sequences[kind])) > 0;
-        if (job.Limits.Length < 2 || started.Limits is not [int taken] || !job.Limits.Contains(taken) || !isYounger)
+        if (job.Limits.Length < 2 || !Precedes(kind, rival))
             return;
-        Count(_byFewerLimits, (kind, taken), ContendedIntervalMs, nowMs);
+        // The earliest job of a queue or a limit is protected first.
+        bool GoesFirst(int other) =>
+            Precedes(other, kind) && (waiting.Kinds[other].Queue == job.Queue || waiting.Kinds[other].SharesLimitWith(job));
+        if (WaitingWithSeveralLimits().Any(other => GoesFirst(other) && WaitsForLongJobs(other)))
+            return;
+        foreach (int taken in started.Limits.Intersect(job.Limits))
+            Count(_byLaterJobs, (kind, taken), ContendedIntervalMs, nowMs);
         // The job must wait for its slowest limit, however often the others are used meanwhile.
-        int passes = job.Limits.Min(limit => _byFewerLimits.GetValueOrDefault((kind, limit)).Count);
+        int passes = job.Limits.Min(limit => _byLaterJobs.GetValueOrDefault((kind, limit)).Count);
         Require.That(passes <= MaxPasses, $"P7: {job} waited while younger jobs used each of their limits {passes} times");
     }
 
@@ -122,6 +180,30 @@ internal sealed class WaitingChecker(WaitingCase waiting)
         && started.Queue == job.Queue
         && started.Priority > job.Priority
         && started.Limits.Intersect(job.Limits).Any(limit => waiting.Limits[limit].Concurrency is null or 1);
+
+    private bool MayReserveAgainst(int kind, WaitingCase.JobKind job)
+    {
+        WaitingCase.JobKind reserving = waiting.Kinds[kind];
+        bool isOutranked = job.Priority > reserving.Priority && (waiting.Shards == 1 || job.Queue == reserving.Queue);
+        return reserving.SharesLimitWith(job) && !isOutranked && !_mustNotReserve.Contains(kind) && !IsFree(kind);
+    }
+
+    /// <summary>Returns whether a job could start at once, so that its reservation cannot explain a long wait.</summary>
+    private bool IsFree(int kind) => waiting.Kinds[kind].Limits.All(limit => _running[limit] < waiting.Limits[limit].Concurrency);
+
+    private IEnumerable<int> WaitingWithSeveralLimits() =>
+        Enumerable.Range(0, waiting.Kinds.Length).Where(kind => _ready[kind] > 0 && waiting.Kinds[kind].Limits.Length > 1);
+
+    private bool WaitsForLongJobs(int kind) =>
+        waiting.Kinds[kind].Limits.Any(limit => _runningLong[limit] >= waiting.Limits[limit].Concurrency);
+
+    private bool Precedes(int kind, int other) => OrderOf(kind).CompareTo(OrderOf(other)) < 0;
+
+    private (int, int, long) OrderOf(int kind) =>
+        (-waiting.Kinds[kind].Priority, waiting.Kinds[kind].ArrivesAtMs, _sequences[kind]);
+
+    private bool HasRoom(int limit, long nowMs) =>
+        !(_running[limit] >= waiting.Limits[limit].Concurrency) && nowMs >= _hasRoomFromMs[limit];
 
     private bool IsContended(int limit) =>
         !(waiting.Limits[limit].Concurrency >= 100) && waiting.Kinds.Count(kind => kind.Limits.Contains(limit)) > 1;

@@ -29,9 +29,118 @@ internal static class WaitingProperty
     );
 
     /// <summary>
+    /// Jobs need a customer's limit (0 to 2), a service's (3 and 4), or both. One job of the first customer arrives among
+    /// backlogs, perhaps during that customer's long export, and urgent jobs arrive later.
+    /// </summary>
+    private static readonly Arbitrary<WaitingCase> UnevenCases = Arb.From(
+        from seed in Gen.Choose(1, int.MaxValue)
+        from shards in Gen.Elements(1, 4)
+        from jobMs in Gen.Elements(2_000, 5_000, 10_000, 30_000)
+        from queues in Gen.Elements(1, 1, 2, 3)
+        from customer in Gen.Elements(1, 2).Select(permits => new WaitingCase.NamedLimit(permits, null, IsPattern: true))
+        from services in Gen.OneOf(Gen.Constant(new WaitingCase.NamedLimit(1, null)), Limit(jobMs)).ArrayOf(2)
+        from exports in Some(
+            Arrival(
+                    queues,
+                    [
+                        [0],
+                    ],
+                    [0],
+                    [0],
+                    customer.Concurrency
+                )
+                .Select(kind => kind with { DurationMs = 60_000 + (20 * jobMs) }),
+            0,
+            1
+        )
+        from invoice in Arrival(
+            queues,
+            [
+                [0, 3],
+                [0, 3],
+                [0, 3, 4],
+            ],
+            [0, 5, 5, 9],
+            [6_000],
+            count: 1
+        )
+        from rivalLimits in Gen.Elements<int[][]>(
+            [
+                [0, 4],
+                [1, 3],
+                [2, 3],
+            ],
+            [
+                [1, 3],
+                [2, 3],
+            ],
+            [
+                [3],
+            ]
+        )
+        from rivals in Gen.CollectToArray(rivalLimits.Select(limits => Arrival(queues, [limits], [0], [3_000, 8_000], null)))
+        from others in Some(
+            Arrival(
+                queues,
+                [
+                    [0, 4],
+                    [1, 3],
+                    [1, 4],
+                    [3],
+                    [0],
+                ],
+                [0],
+                [0, 8_000],
+                null
+            ),
+            0,
+            1
+        )
+        from urgent in Some(
+            Arrival(
+                queues,
+                [
+                    [3],
+                    [3],
+                    [0],
+                    [1, 3],
+                    [],
+                ],
+                [9],
+                [20_000, 12_000 + (4 * jobMs)],
+                count: 2
+            ),
+            1,
+            2
+        )
+        from workers in Gen.CollectToArray(Enumerable.Range(0, queues).Select(queue => Worker([queue], jobMs)))
+        select new WaitingCase(
+            (ulong)seed,
+            shards,
+            jobMs,
+            [customer, customer, customer, .. services],
+            [.. exports, invoice, .. rivals, .. others, .. urgent],
+            [.. workers.Select(worker => worker with { Slots = 4 * worker.Slots })],
+            HasGroups: false
+        ),
+        Smaller
+    );
+
+    /// <summary>Returns one case of each generator. It omits very long jobs, which only add idle time.</summary>
+    public static IEnumerable<WaitingCase> CasesOf(ulong seed) =>
+        new[] { Cases, UnevenCases }.Select(cases =>
+            cases.Generator.Where(each => each.MaxJobMs <= 10_000).Sample(1, new Rnd(seed), 1)[0]
+        );
+
+    /// <summary>
     /// Checks the case that FsCheck generates from a replay number. Returns null, or a report of the shrunk failure.
     /// </summary>
-    public static string? FindFailure(ulong replay)
+    public static string? FindFailure(ulong replay) => FindFailure(Cases, replay);
+
+    /// <summary>Checks a case with late arrivals, pattern limits and very unequal durations.</summary>
+    public static string? FindUnevenFailure(ulong replay) => FindFailure(UnevenCases, replay);
+
+    private static string? FindFailure(Arbitrary<WaitingCase> cases, ulong replay)
     {
         string? failure = null;
         bool Holds(WaitingCase waiting)
@@ -47,7 +156,7 @@ internal static class WaitingProperty
             return false;
         }
 
-        Prop.ForAll(Cases, Holds).Check(RunProperty.ConfigOf(replay));
+        Prop.ForAll(cases, Holds).Check(RunProperty.ConfigOf(replay));
         return failure;
     }
 
@@ -65,6 +174,13 @@ internal static class WaitingProperty
         from count in Gen.Elements(0, 1, 1, 1, 1, 2)
         from order in Gen.Shuffle(Enumerable.Range(0, limits))
         select new WaitingCase.JobKind(queue, priority, [.. order.Take(count).Order()]);
+
+    private static Gen<WaitingCase.JobKind> Arrival(int queues, int[][] limits, int[] priorities, int[] timesMs, int? count) =>
+        from queue in Gen.Choose(0, queues - 1)
+        from needed in Gen.Elements(limits)
+        from priority in Gen.Elements(priorities)
+        from atMs in Gen.Elements(timesMs)
+        select new WaitingCase.JobKind(queue, priority, needed, atMs, count);
 
     private static Gen<WaitingCase.Worker> Worker(int[] queues, int jobMs) =>
         from slots in Gen.Elements(1, 1, 2, 5)

@@ -12,7 +12,7 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>Runs the workers of a <see cref="WaitingCase"/> against real nodes, under a <see cref="WaitingChecker"/>.</summary>
-internal sealed class WaitingRun(WaitingCase waiting) : IDisposable
+internal sealed class WaitingRun(WaitingCase waiting, byte clusterVersion = ClusterVersions.Newest) : IDisposable
 {
     // Hours of virtual time are affordable only without the heartbeats between nodes.
     private readonly SimulatedCluster _cluster =
@@ -20,10 +20,15 @@ internal sealed class WaitingRun(WaitingCase waiting) : IDisposable
             ? new(3, waiting.Shards, waiting.Seed)
             : new(1, waiting.Shards, waiting.Seed, options => options with { HeartbeatMs = 500, ElectionTimeoutMs = 3_000 });
 
-    private readonly int _starts = waiting.MaxJobMs <= 1_000 ? 600 : 80;
+    private readonly int _starts =
+        waiting.MaxJobMs <= 1_000 ? 600
+        : waiting.IsEven ? 80
+        : 200;
+    private readonly int _longestJobMs = waiting.Kinds.Max(kind => kind.DurationMs) ?? 0;
     private readonly SplitMix64 _random = new(waiting.Seed);
-    private readonly WaitingChecker _checker = new(waiting);
     private readonly List<Worker> _workers = [];
+    private WaitingChecker? _checker = new(waiting);
+    private Dictionary<int, int[]> _limitsOfQueues = [];
 
     /// <summary>The index in <see cref="WaitingCase.Kinds"/> and the time of each job that has started.</summary>
     public List<(int Kind, long AtMs)> Started { get; } = [];
@@ -34,18 +39,36 @@ internal sealed class WaitingRun(WaitingCase waiting) : IDisposable
 
     private long NowMs => _cluster.Clock.MonotonicMicroseconds / 1000;
 
+    private HashSet<int> IdleQueues =>
+        [.. _workers.Where(each => each.Jobs.Count < each.Plan.Slots).Select(each => each.Plan.Queues[0])];
+
+    /// <summary>
+    /// Executes the run without bounds on waiting, which earlier versions exceed, and returns each shard's log.
+    /// </summary>
+    public IEnumerable<IReadOnlyList<ReadOnlyMemory<byte>>> RecordLogs(Findings findings)
+    {
+        var watch = new ClusterWatch(_cluster, waiting.Shards, findings);
+        (_cluster.AfterStep, _checker) = (watch.AfterStep, null);
+        findings.Try(Execute);
+        return watch.Logs;
+    }
+
     /// <summary>Executes the run. Throws <see cref="PropertyViolatedException"/> if a job starves or work stops.</summary>
     public void Execute()
     {
-        if (!waiting.Kinds.Any(kind => waiting.Workers.Any(worker => worker.Queues.Contains(kind.Queue))))
+        if (!waiting.Kinds.Any(kind => kind.Count is null && waiting.Workers.Any(worker => worker.Queues.Contains(kind.Queue))))
             return;
         Prepare();
         long beginMs = NowMs;
+        var arrivals = new Queue<int>(waiting.Kinds.Select(kind => kind.ArrivesAtMs).Where(ms => ms > 0).Distinct().Order());
         while (Started.Count < _starts)
         {
+            if (arrivals.TryPeek(out int atMs) && NowMs >= beginMs + atMs)
+                Enqueue(arrivals.Dequeue());
             _workers.ForEach(Step);
+            _checker?.CheckIdlePermits(IdleQueues, NowMs);
             long idleMs = NowMs - (Started.Count > 0 ? Started[^1].AtMs : beginMs);
-            Require.That(idleMs < (4L * waiting.MaxJobMs) + 30_000, $"P11: no job has started for {idleMs} ms");
+            Require.That(idleMs < (4L * waiting.MaxJobMs) + _longestJobMs + 30_000, $"P11: no job has started for {idleMs} ms");
             _cluster.Step(1000 * Math.Min(NowMs + 1_000, _workers.Min(worker => worker.NextDueMs(NowMs))));
         }
     }
@@ -54,6 +77,7 @@ internal sealed class WaitingRun(WaitingCase waiting) : IDisposable
 
     private void Prepare()
     {
+        _cluster.Nodes.ForEach(node => node.InstalledRelease = clusterVersion);
         _cluster.StartAll();
         _cluster.RunUntil(() => _cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "the cluster starts");
         _cluster.Nodes.ForEach(node => node.DelaySyncs(() => 1));
@@ -61,20 +85,32 @@ internal sealed class WaitingRun(WaitingCase waiting) : IDisposable
         {
             RateLimit? rate = named.IntervalMs is { } perMs ? new RateLimit(1, perMs, 1) : null;
             var limit = new Limit(named.Concurrency, rate, IsClusterWide: true);
+            byte[] name = named.IsPattern ? Encoding.UTF8.GetBytes($"{PrefixOf(named)}*") : LimitOf(index);
             foreach (ShardId shard in _cluster[1].Node!.Shards)
-                Submit(shard, CommandType.PutLimit, body => PutLimitCommand.Write(new(body), default, LimitOf(index), limit));
+                Submit(shard, CommandType.PutLimit, body => PutLimitCommand.Write(new(body), default, name, limit));
         }
 
-        Dictionary<int, int[]> ofQueues = waiting.Kinds.GroupBy(kind => kind.Queue).ToDictionary(kinds => kinds.Key, Configure);
-        IEnumerable<Task<CommandOutcome>> enqueues =
-            from round in Enumerable.Range(0, _starts + 30)
-            from kind in waiting.Kinds.Index()
-            select EnqueueAsync(kind.Index, kind.Item.Limits.Except(ofQueues[kind.Item.Queue]));
-        foreach (Task<CommandOutcome>[] calls in enqueues.Chunk(100))
-            Array.ForEach(calls, RequireOk);
+        _limitsOfQueues = waiting.Kinds.GroupBy(kind => kind.Queue).ToDictionary(kinds => kinds.Key, Configure);
+        Enqueue(arrivesAtMs: 0);
         _cluster.RunFor(2_000);
         foreach ((int index, WaitingCase.Worker plan) in waiting.Workers.Index())
             _workers.Add(new Worker(plan, new LeaseService(_cluster.Nodes[index % _cluster.Nodes.Count].Node!)));
+    }
+
+    private void Enqueue(int arrivesAtMs)
+    {
+        (int Index, WaitingCase.JobKind Item)[] kinds =
+        [
+            .. waiting.Kinds.Index().Where(kind => kind.Item.ArrivesAtMs == arrivesAtMs),
+        ];
+        IEnumerable<Task<CommandOutcome>> enqueues =
+            from round in Enumerable.Range(0, _starts + 30)
+            from kind in kinds
+            where !(round >= kind.Item.Count)
+            select EnqueueAsync(kind.Index, kind.Item.Limits.Except(_limitsOfQueues[kind.Item.Queue]));
+        foreach (Task<CommandOutcome>[] calls in enqueues.Chunk(100))
+            Array.ForEach(calls, RequireOk);
+        Array.ForEach(kinds, kind => _checker?.Arrive(kind.Index));
     }
 
     /// <summary>Sets up a queue, and returns its own limits: in half of the runs, those that all of its jobs need.</summary>
@@ -145,7 +181,7 @@ internal sealed class WaitingRun(WaitingCase waiting) : IDisposable
             Queues = [.. worker.Plan.Queues.Select(QueueOf)],
             MaxJobs = worker.Plan.Slots - worker.Jobs.Count,
             MaxBytes = 1 << 20,
-            LeaseMs = waiting.MaxJobMs + 60_000,
+            LeaseMs = waiting.MaxJobMs + _longestJobMs + 60_000,
             WaitMs = worker.Plan.WaitMs,
             Finish = acks is null ? [] : [acks],
         };
@@ -159,7 +195,7 @@ internal sealed class WaitingRun(WaitingCase waiting) : IDisposable
         {
             worker.Jobs.Dequeue();
             worker.PollAtMs = 0;
-            _checker.Finish(job.Kind);
+            _checker?.Finish(job.Kind);
             acks ??= new LeaseVerbBatch(LeaseVerb.Ack, waiting.Shards, key: null);
             acks.Add(Encoding.UTF8.GetBytes(job.Token.ToString()), default);
         }
@@ -175,17 +211,18 @@ internal sealed class WaitingRun(WaitingCase waiting) : IDisposable
         foreach ((JobId job, ulong fence, string payload) in TestCommands.Grants(outcome))
         {
             int kind = int.Parse(payload, CultureInfo.InvariantCulture);
-            long durationMs = waiting.MaxJobMs - _random.NextBelow(2 * waiting.MaxJobMs / 3);
+            long durationMs = waiting.Kinds[kind].DurationMs ?? (waiting.MaxJobMs - _random.NextBelow(2 * waiting.MaxJobMs / 3));
             worker.Jobs.Enqueue((new LeaseToken(job, fence), kind), NowMs + durationMs);
             Started.Add((kind, NowMs));
-            IEnumerable<Worker> idle = _workers.Where(each => each.Jobs.Count < each.Plan.Slots);
-            _checker.Start(kind, worker.Plan, idle.Select(each => each.Plan.Queues[0]).ToHashSet(), NowMs);
+            _checker?.Start(kind, worker.Plan, IdleQueues, NowMs);
         }
     }
 
     private byte[] QueueOf(int index) => NameOf("queue", index);
 
-    private byte[] LimitOf(int index) => NameOf("limit", index);
+    private byte[] LimitOf(int index) => NameOf(PrefixOf(waiting.Limits[index]), index);
+
+    private static string PrefixOf(WaitingCase.NamedLimit limit) => limit.IsPattern ? $"customer{limit.Concurrency}:" : "limit";
 
     private byte[] NameOf(string prefix, int index) =>
         Encoding.UTF8.GetBytes($"{prefix}{index}-{SplitMix64.Mix(waiting.Seed + (ulong)(index * prefix[0]) + prefix[0]) % 1000}");

@@ -61,6 +61,9 @@ internal sealed class ClusterWatch
     /// <summary>The total number of committed entries.</summary>
     public int Entries => _committed.Sum(log => log.Count);
 
+    /// <summary>The committed entries of each shard.</summary>
+    public IEnumerable<IReadOnlyList<ReadOnlyMemory<byte>>> Logs => _committed.Select(log => log.To(log.KnownTo));
+
     public PageWatch Pages { get; }
 
     public DiskWatch Disks { get; }

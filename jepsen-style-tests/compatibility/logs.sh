@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Simulates clusters at the previous release's cluster version, and replays their logs through the job stores of both releases. A
+# different hash after any entry is a change of behavior without a gate. A mutant shows that the logs reveal a rare one.
+#
+# Usage: logs.sh [SEEDS], by default 40. Needs the repository's history. Ends with "N passed, N failed".
+cd "$(dirname "$0")/../.." || exit 1
+. tests/scripts/suite.sh
+seeds="${1:-40}"
+replay=jepsen-style-tests/compatibility/Replay
+log="$scratch/build.log"
+
+hash_logs() { # hash_logs NAME SOURCE-DIRECTORY CONFIGURATION
+  dotnet "$2/$replay/bin/$3/net10.0/RaftQueue.Replay.dll" "$scratch/logs" >"$scratch/$1" && [ -s "$scratch/$1" ]
+}
+
+differs() { # differs NAME: prints the first entry of each log after which the previous release has another hash
+  paste "$scratch/previous" "$scratch/$1" |
+    awk -F '\t' '$1 != $2 { split($1, words, " "); if (!seen[words[1]]++) print "        " $1 }' | grep .
+}
+
+agrees() { hash_logs current . Release && ! differs current; }
+
+reveals() { RAFTQUEUE_MUTANT="$1" hash_logs "$1" out/mutants Mutants && differs "$1"; } # reveals MUTANT
+
+on_failure() { echo "        replay: $0 $seeds. See \"Changing what is stored\" in docs/internals/development.md."; }
+
+previous="$(tests/scripts/previous-release.sh)" || abort "the previous release is available"
+mkdir -p "$previous/$replay" && cp -p "$replay"/*.cs{,proj} "$previous/$replay"
+{
+  dotnet build "$previous/$replay" -c Release -v q -nologo -p:RestoreLockedMode=false &&
+    tests/scripts/build.sh "$replay" && tests/scripts/build.sh jepsen-style-tests/Simulation &&
+    jepsen-style-tests/mutants/build.sh "$replay"
+} >"$log" 2>&1 || abort "the programs build" "$log"
+
+dotnet jepsen-style-tests/Simulation/bin/Release/net10.0/RaftQueue.Simulation.dll --fixed "$seeds" --save-logs "$scratch/logs" ||
+  abort "the logs are simulated"
+hash_logs previous "$previous" Release || abort "the previous release applies every log"
+check "both releases have the same hashes after each of $(wc -l <"$scratch/previous") entries" agrees
+check "an ungated LateAckFinishesOtherWork changes a hash" reveals LateAckFinishesOtherWork
+finish

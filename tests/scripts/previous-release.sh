@@ -1,0 +1,38 @@
+#!/usr/bin/env bash
+# Extracts the release that tests/previous-release.txt names from the repository's history, builds the requested parts, and prints
+# the directory, which is a cache. The parts are "program", the native executable in out/program, and "packages", the libraries in
+# out/packages.
+#
+# Usage: previous-release.sh [PART…]
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+read -r version commit < <(grep -v '^#' tests/previous-release.txt)
+directory="$PWD/out/previous/$commit"
+unset RAFTQUEUE_PUBLISHED RAFTQUEUE_BUILT
+
+sources() { # sources DIRECTORY
+  git cat-file -e "$commit" 2>/dev/null ||
+    { echo "This clone lacks release $version (commit $commit). Run 'git fetch --unshallow'." && exit 1; }
+  git archive "$commit" | tar -x -C "$1"
+}
+
+program() { tests/scripts/publish.sh "$1"; } # program DIRECTORY
+
+packages() { # packages DIRECTORY
+  local api
+  for api in src/*/PublicAPI.Shipped.txt; do dotnet pack "$(dirname "$api")" -c Release -v q -nologo -o "$1"; done
+}
+
+cached() { # cached FUNCTION DIRECTORY: an interrupted build is never mistaken for a complete one
+  [ ! -d "$2" ] || return 0
+  echo "Preparing the $1 of release $version."
+  rm -rf "$2.partial"
+  mkdir -p "$2.partial"
+  "$1" "$2.partial"
+  mv "$2.partial" "$2"
+}
+
+cached sources "$directory" >&2
+cd "$directory"
+for part in "$@"; do cached "$part" "$directory/out/$part" >&2; done
+echo "$directory"

@@ -81,6 +81,7 @@ suite typescript  program  clients/typescript/test/ci.sh     clients/typescript 
 suite previous-packages both $compatibility/packages.sh      src/RaftQueue*
 suite previous-logs     both "$compatibility/logs.sh $((8 * minutes))" "${node[@]}" jepsen-style-tests/Simulation
 suite upgrade     program  $faults/upgrade/run.sh            "${node[@]}"
+suite upgrade-next program "$faults/upgrade/run.sh --next"   "${node[@]}"
 suite simulation  -        "jepsen-style-tests/Simulation/run.sh $minutes" "${node[@]}"
 suite compose     program  $faults/compose/run.sh            Dockerfile .dockerignore docker-compose.cluster.yml \
                                                              cluster-config/compose "${deployment[@]}" README.md \

@@ -20,6 +20,34 @@ public sealed class BoundedWaitingTests
     [InlineData(123900109597473)] // A backlog of a higher priority that occupies its queue's only worker.
     public void NoJobStarves(ulong replay) => Assert.Null(WaitingProperty.FindFailure(replay));
 
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData(1)]
+    [InlineData(4)]
+    public void RivalsWithAsManyLimitsStarveAJobOnlyInVersion2(int shards) =>
+        AssertCorrected(
+            "younger jobs used each",
+            shards,
+            new(0, 0, [0, 3]),
+            new(0, 0, [1, 2]),
+            new(0, 9, [0, 2], 6_000, Count: 1)
+        );
+
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData(1, 0)]
+    [InlineData(1, 1)]
+    [InlineData(4, 0)]
+    public void AReservationBlocksAHigherPriorityOnlyInVersion2(int shards, int urgentQueue) =>
+        AssertCorrected(
+            "beside idle permits",
+            shards,
+            new(0, 0, [0], Count: 1, DurationMs: 90_000),
+            new(0, 0, [0, 2], 6_000, Count: 1),
+            new(0, 0, [2], 8_000),
+            new(urgentQueue, 9, [2], 20_000, Count: 5)
+        );
+
     [Fact]
     public void APermitIsOwedToTheFirstQueueOfTheRequest()
     {
@@ -96,6 +124,35 @@ public sealed class BoundedWaitingTests
             }
         });
         Assert.Equal(isAllowed ? null : typeof(PropertyViolatedException), violation?.GetType());
+    }
+
+    private static void AssertCorrected(string violation, int shards, params WaitingCase.JobKind[] kinds)
+    {
+        var worker = new WaitingCase.Worker([0], Slots: 5, WaitMs: 20_000, PauseMs: 0, CarriesAcks: false);
+        WaitingCase.NamedLimit[] limits =
+        [
+            new(1, null, IsPattern: true),
+            new(1, null, IsPattern: true),
+            new(1, null),
+            new(1, null),
+        ];
+        var waiting = new WaitingCase(
+            Seed: 1,
+            shards,
+            5_000,
+            limits,
+            kinds,
+            [worker, worker with { Queues = [1] }],
+            HasGroups: false
+        );
+        using (var previous = new WaitingRun(waiting, clusterVersion: 2))
+            Assert.Contains(
+                violation,
+                Assert.Throws<PropertyViolatedException>(previous.Execute).Message,
+                StringComparison.Ordinal
+            );
+        using var current = new WaitingRun(waiting);
+        current.Execute();
     }
 
     /// <summary>Checks a history in which a worker of two queues receives these kinds of jobs in turn.</summary>

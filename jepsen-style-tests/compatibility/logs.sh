@@ -13,14 +13,17 @@ hash_logs() { # hash_logs NAME SOURCE-DIRECTORY CONFIGURATION
   dotnet "$2/$replay/bin/$3/net10.0/RaftQueue.Replay.dll" "$scratch/logs" >"$scratch/$1" && [ -s "$scratch/$1" ]
 }
 
-differs() { # differs NAME: prints the first entry of each log after which the previous release has another hash
-  paste "$scratch/previous" "$scratch/$1" |
+differs() { # differs NAME NAME: prints the first entry of each log after which the hashes differ
+  paste "$scratch/$1" "$scratch/$2" |
     awk -F '\t' '$1 != $2 { split($1, words, " "); if (!seen[words[1]]++) print "        " $1 }' | grep .
 }
 
-agrees() { hash_logs current . Release && ! differs current; }
+agrees() { hash_logs current . Release && ! differs previous current; }
 
-reveals() { RAFTQUEUE_MUTANT="$1" hash_logs "$1" out/mutants Mutants && differs "$1"; } # reveals MUTANT
+# The mutant build has another root page, so it is compared with itself.
+reveals() { # reveals MUTANT
+  hash_logs unmutated out/mutants Mutants && RAFTQUEUE_MUTANT="$1" hash_logs "$1" out/mutants Mutants && differs unmutated "$1"
+}
 
 on_failure() { echo "        replay: $0 $seeds. See \"Changing what is stored\" in docs/internals/development.md."; }
 

@@ -130,6 +130,8 @@ internal sealed partial class NodeLifetime(
         }
 
         LogStarted(_logger, directory.FullPath);
+        if (_node.Node.Status() is { ClusterVersion: > 0 } status && status.ClusterVersion < status.MaxClusterVersion)
+            LogOlderVersion(_logger, status.ClusterVersion, status.MaxClusterVersion);
         _ = WatchAsync(_node);
     }
 
@@ -202,6 +204,13 @@ internal sealed partial class NodeLifetime(
 
     [LoggerMessage(LogLevel.Warning, "Another instance is using {Directory}. Waiting up to {Timeout} for it to stop.")]
     private static partial void LogWaiting(ILogger logger, string directory, TimeSpan timeout);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "The stored jobs have cluster version {Version}, so the fixes and features of version {Newest} are disabled. Once you "
+            + "no longer need to roll back, call RaftQueueClient.Administration.UpgradeClusterAsync()."
+    )]
+    private static partial void LogOlderVersion(ILogger logger, int version, int newest);
 
     [LoggerMessage(LogLevel.Critical, "The node in {Directory} has failed, so the application is stopping.")]
     private static partial void LogFailed(ILogger logger, Exception exception, string directory);

@@ -35,7 +35,7 @@ public sealed record GoldenFiles(byte Version)
         IsFrozen
             ? $"""
                 Cluster version {Version} is frozen: released nodes compute these bytes, so they must not change.
-                Keep the old behavior for it, and put the new behavior behind `ClusterVersion >= {OpenVersion}`.{AddingAdvice}
+                Keep the old behavior for it, and put the new behavior behind a property of VersionGates.{AddingAdvice}
                 Then run `make golden VERSION={OpenVersion}`. See "Changing what is stored" in docs/internals/development.md.
                 """
             : $"""
@@ -48,7 +48,7 @@ public sealed record GoldenFiles(byte Version)
         ClusterVersions.Newest >= OpenVersion
             ? ""
             : "\nThat version does not exist yet. To add it, increment ClusterVersions.Newest,"
-                + "\nand list new commands in CommandTypes.ExistsIn.";
+                + "\nand list new commands in VersionGates.HasCommand.";
 
     public static string CheckpointName(int shard) => $"checkpoint-{shard}.br";
 

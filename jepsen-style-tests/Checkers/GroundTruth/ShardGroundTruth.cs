@@ -42,7 +42,7 @@ public sealed class ShardGroundTruth
         _audits = audits;
         _truth = truth;
         Shard = shard;
-        _model = new JobModel(new ReplicatedSettings()) { Shard = shard };
+        _model = new JobModel(new ReplicatedSettings()) { Shard = shard, Gates = default };
         _reads = new Queue<Operation>(reads.OrderBy(read => read.Index.Value));
         _model.LeaseEnded += RecordLeaseEnd;
         GroupWatch.Attach(_model, violation => truth.ReportDifference($"in shard {shard}, {violation}", "P7"));
@@ -203,6 +203,7 @@ public sealed class ShardGroundTruth
     {
         int position = 0;
         _model.Index = header.Index.Value;
+        _model.Gates = _model.Gates.For(header);
         bool isBetween = _model.HasRunningOperations;
         if (header.Index.Value == 1 ? BeginsWithMembership(entry) : header.Term.Value > _entries[^1].Term)
             _model.StartTerm(entry, header.TimestampMs);

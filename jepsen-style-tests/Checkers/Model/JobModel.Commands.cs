@@ -132,8 +132,14 @@ public sealed partial class JobModel
             FireTimer(_jobs[due], BecomesDueAt);
         if (LeasesLeft(queue) > 0)
             Nominate(queue);
-        while (request.HasRoom && LeasesLeft(queue) > 0 && NextReady(queue) is { } job)
+        for (ModelJob? last = null; request.HasRoom && LeasesLeft(queue) > 0 && NextReady(queue) is { } job; last = job)
         {
+            if (Outranks(last, job))
+            {
+                Nominate(queue);
+                continue;
+            }
+
             if (IsExpiredOrClaimed(job, ref overdueBudget, out bool mayContinue))
             {
                 if (!mayContinue)

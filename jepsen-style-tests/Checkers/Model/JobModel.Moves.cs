@@ -27,7 +27,7 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Moves a job. A job with dependencies is not moved, nor is a job with dependents, which would lose their dependency.
+    /// Moves a job. A job stays if it has dependencies or dependents, or waits to be completed by its id.
     /// </summary>
     private bool TryMove(ModelOperation operation, ModelJob job)
     {
@@ -37,7 +37,7 @@ public sealed partial class JobModel
             return false;
         if (operation.Action == BulkAction.MoveBack && operation.Caller?.MayUse(to) == false)
             return false;
-        bool isTied = job.Dependencies.Count > 0 || job.HasDependents;
+        bool isTied = job.Dependencies.Count > 0 || job.HasDependents || (Gates.KeepsWaitingExternalJobs && job.AwaitsEvent);
         if (to == job.Queue.Name || job.IsInTransit || isTied)
             return false;
         if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues))

@@ -19,6 +19,13 @@ public sealed partial class JobModel
 
     public ModelLimits Limits { get; } = new();
 
+    /// <summary>The rules of the current entry's cluster version.</summary>
+    public VersionGates Gates
+    {
+        get => Limits.Gates;
+        set => Limits.Gates = value;
+    }
+
     /// <summary>Sets or removes a named limit.</summary>
     /// <param name="limit">The new setting, or null to remove the limit.</param>
     /// <param name="key">The idempotency key.</param>
@@ -93,12 +100,12 @@ public sealed partial class JobModel
     /// <summary>Returns the next job to deliver, or null if there is none.</summary>
     private ModelJob? NextReady(ModelQueue queue)
     {
-        if (queue is { IsNomineeOvertaken: true, Nominee: { } nominee } && Limits.HavePermits(nominee))
-            return nominee;
         ModelJob? free = FreeOfLimits(queue).FirstOrDefault();
         ModelJob? other = queue.FirstReady is { } first && Limits.HavePermits(first) ? first : null;
-        if (free is null || other is null)
-            return free ?? other;
-        return GoesFirst(free, other) ? free : other;
+        ModelJob? next = free is not null && (other is null || GoesFirst(free, other)) ? free : other;
+        return
+            queue is { IsNomineeOvertaken: true, Nominee: { } nominee } && Limits.HavePermits(nominee) && !Outranks(next, nominee)
+            ? nominee
+            : next;
     }
 }

@@ -3,9 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// Permit reservations, which keep a job that needs permits from several limits from being starved by younger jobs that need
-/// fewer. A permit is reserved only while a worker is polling the job's queue and each of the job's limits is able to free a
-/// permit.
+/// Permit reservations, which keep a job that needs permits from several limits from being starved by later jobs. A permit is
+/// reserved only while a worker is polling the job's queue and each of the job's limits is able to free a permit.
 /// </summary>
 public sealed partial class JobModel
 {
@@ -31,13 +30,23 @@ public sealed partial class JobModel
             .Select(place => _jobs[place.Sequence]);
         ModelJob? limited = heads.Where(job => hasLimits || job.Limits.Count > 1).Take(MaxLinesExamined).FirstOrDefault(MayClaim);
         ModelJob? nominee = new[] { limited, queue.FirstReady }.OfType<ModelJob>().Where(MayClaim).MinBy(RankOf);
+        if (Outranks(nominee, queue.Nominee) && Limits.HavePermits(nominee!))
+            return;
         if (nominee != queue.Nominee)
             Withdraw(queue);
         queue.Nominee = nominee;
-        IEnumerable<ModelJob?> ahead = heads.Take(MaxLinesExamined).TakeWhile(job => job != nominee).Append(queue.FirstReady);
-        bool Outranks(ModelJob job) => Precedes(job, nominee) && PermitsOf(job).All(nominee.AllLimits.Contains);
-        bool awaitsTurn = nominee is not null && PermitsOf(nominee).Any(name => Limits.IsOthersTurn(name, queue.Name));
-        if (nominee is null || (!queue.IsNomineeOvertaken && (awaitsTurn || ahead.OfType<ModelJob>().Any(Outranks))))
+        if (nominee is null)
+            return;
+        IEnumerable<ModelJob> ahead = heads
+            .Take(MaxLinesExamined)
+            .TakeWhile(job => job != nominee)
+            .Append(queue.FirstReady)
+            .OfType<ModelJob>();
+        bool IsSimpler(ModelJob job) => Precedes(job, nominee) && PermitsOf(job).All(nominee.AllLimits.Contains);
+        bool yields = queue.IsNomineeOvertaken
+            ? ahead.Any(job => Outranks(job, nominee) && (IsSimpler(job) || Limits.HavePermits(job)))
+            : ahead.Any(IsSimpler) || PermitsOf(nominee).Any(name => Limits.IsOthersTurn(name, queue.Name));
+        if (yields)
             return;
         ModelJob[] rivals =
         [
@@ -51,8 +60,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Called after a job has taken its permits. If it took a limit's last permit while an earlier job that needs more permits is
-    /// registered as waiting for that limit, permits are reserved for the earlier job from now on, so that it is not starved.
+    /// Called after a job has taken its permits. If it took the last permit of a limit that an earlier job has claimed, permits
+    /// are reserved for the earlier job, provided that it needs more limits, or that later jobs exhausted all those it lacks.
     /// </summary>
     private void RecordOvertaking(ModelJob job)
     {
@@ -60,10 +69,22 @@ public sealed partial class JobModel
         {
             if (Limits.ClaimOn(name) is not { ReservesSlot: false } claim || Limits.HasPermit(name))
                 continue;
-            if (!Precedes(claim.Job, job) || PermitsOf(job).Length >= PermitsOf(claim.Job).Length)
+            ModelQueue queue = claim.Job.Queue;
+            queue.LostLimits.Remove(name);
+            if (!Precedes(claim.Job, job))
+                continue;
+            if (Gates.ReservesAgainstAllRivals)
+                queue.LostLimits.Add(name);
+            bool waitsForEarlierJobs = claim
+                .Job.AllLimits.Except(queue.LostLimits)
+                .Any(other => !Limits.HasPermit(other, claim.Job));
+            bool anyRivalCounts = Gates.ReservesAgainstAllRivals && (queue.IsNomineeOvertaken || !waitsForEarlierJobs);
+            bool needsFewer = PermitsOf(job).Length < PermitsOf(claim.Job).Length;
+            queue.IsOvertakenByFewerLimits |= needsFewer;
+            if (!anyRivalCounts && !needsFewer)
                 continue;
             Coverage.Add("jobs for which permits were reserved");
-            claim.Job.Queue.IsNomineeOvertaken = true;
+            queue.IsNomineeOvertaken = true;
             Claim(claim.Job, claim.UntilMs);
         }
     }
@@ -77,13 +98,17 @@ public sealed partial class JobModel
     {
         string[] needed = PermitsOf(job);
         bool reserves = job.Queue.IsNomineeOvertaken && !needed.Any(name => Limits.IsRateExhaustedFor(name, MaxRateWaitMs));
+        string[] patterns = [.. needed.Where(name => Limits.PatternFor(name) is not null)];
+        bool reservesShared =
+            job.Queue.IsOvertakenByFewerLimits || patterns.All(name => Limits.HasPermit(name, job, starts: false));
         foreach (string name in needed)
         {
             bool isSlow = job.Queue.IsNomineeOvertaken && SpanMsOf(name) > Limits.For(name)!.Rate?.Permits * MaxRateWaitMs;
             bool reservesStart =
                 (isSlow || (reserves && needed.All(other => Limits.HasPermit(other, job, starts: false))))
                 && needed.All(other => SpanMsOf(other) <= SpanMsOf(name) || Limits.HasPermit(other, job));
-            Limits.Claims[name] = new ModelClaim(job, untilMs, reserves || reservesStart, reservesStart);
+            bool reservesSlot = reserves && (reservesShared || isSlow || patterns.Contains(name));
+            Limits.Claims[name] = new ModelClaim(job, untilMs, reservesSlot || reservesStart, reservesStart);
         }
     }
 
@@ -91,7 +116,8 @@ public sealed partial class JobModel
     {
         if (queue.Nominee is { } nominee)
             DropClaims(nominee);
-        (queue.Nominee, queue.IsNomineeOvertaken) = (null, false);
+        (queue.Nominee, queue.IsNomineeOvertaken, queue.IsOvertakenByFewerLimits) = (null, false, false);
+        queue.LostLimits.Clear();
     }
 
     private void DropClaims(ModelJob job)
@@ -116,6 +142,9 @@ public sealed partial class JobModel
             Limits.Take(job.AllLimits, starts: false);
         }
     }
+
+    private bool Outranks(ModelJob? job, ModelJob? other) =>
+        Gates.PriorityPrecedesReservations && job?.Priority > other?.Priority;
 
     private bool MayClaim(ModelJob job) =>
         PermitsOf(job) is { Length: > 1 } needed && needed.All(name => Limits.For(name)!.Concurrency != 0);

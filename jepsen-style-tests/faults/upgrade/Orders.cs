@@ -114,7 +114,7 @@ internal sealed class Orders(IReadOnlyList<Uri> servers) : IDisposable
             case "payments" when run.Job.Attempt == 1:
                 return Task.FromResult(JobOutcome.Failed("declined", TimeSpan.FromMilliseconds(20)));
             case "payments":
-                run.Log("charged"); // the previous release rejects log lines, and the job must finish anyway
+                run.Log("charged");
                 run.Then("receipts", NewJob.Of(_client.ReadPayload<int>(run.Job)));
                 break;
             case "notices":

@@ -1,13 +1,15 @@
+using RaftQueue.Primitives;
 using RaftQueue.Upgrade;
 
-if (args is not [string previous, string current, string directory])
+if (args is not [string previous, string current, "newest" or "test-only", string directory])
 {
-    Console.Error.WriteLine("usage: PREVIOUS_PROGRAM CURRENT_PROGRAM DIRECTORY (see run.sh)");
+    Console.Error.WriteLine("usage: PREVIOUS_PROGRAM CURRENT_PROGRAM newest|test-only DIRECTORY (see run.sh)");
     return 2;
 }
 
+byte version = args[2] == "newest" ? ClusterVersions.Newest : ClusterVersions.TestOnly;
 var checks = new Checks();
-using (var upgrade = new RollingUpgrade(previous, current, directory, checks))
+using (var upgrade = new RollingUpgrade(previous, current, version, directory, checks))
 {
     try
     {

@@ -16,6 +16,7 @@ internal sealed class RollingUpgrade : IDisposable
 
     private readonly string _previous;
     private readonly string _current;
+    private readonly byte _version;
     private readonly Checks _checks;
     private readonly ReleaseNode[] _nodes;
     private readonly Cluster _cluster;
@@ -23,9 +24,9 @@ internal sealed class RollingUpgrade : IDisposable
     private readonly TeamToken _token;
     private readonly RaftQueueClient[] _clients;
 
-    public RollingUpgrade(string previous, string current, string directory, Checks checks)
+    public RollingUpgrade(string previous, string current, byte version, string directory, Checks checks)
     {
-        (_previous, _current, _checks) = (previous, current, checks);
+        (_previous, _current, _version, _checks) = (previous, current, version, checks);
         NodeEndpoints[] endpoints =
         [
             .. Enumerable.Range(Port, 3).Select(port => new NodeEndpoints("127.0.0.1", port, port + 1000)),
@@ -52,6 +53,8 @@ internal sealed class RollingUpgrade : IDisposable
         await StepAsync("all nodes run the previous release", leader: 2);
         int initialVersion = (await Client(2).Administration.GetClusterAsync()).ClusterVersion!.Value;
         await _token.CreateAsync();
+        using var earlier = new EarlierWork([.. _nodes.Select(node => node.Address)], _checks);
+        await earlier.CreateAsync();
         await ExpectTestCommandAsync("the previous release lacks the new command", via: 1, "404 not_found");
 
         Restart(1, _current);
@@ -72,9 +75,11 @@ internal sealed class RollingUpgrade : IDisposable
         await ExpectVersionAsync("the cluster version has not risen by itself", initialVersion);
         await ExpectTestCommandAsync("node 3 rejects the new command", via: 3, "409 upgrade_required");
 
-        _checks.That("the upgrade succeeds", await Client(1).Administration.UpgradeClusterAsync() == ClusterVersions.TestOnly);
+        await earlier.RenewReservationAsync();
+        _checks.That("the upgrade succeeds", await Client(1).Administration.UpgradeClusterAsync() == _version);
+        await earlier.FinishAsync();
         await StepAsync("the cluster version is raised", leader: 1);
-        await ExpectVersionAsync("every node has the new cluster version", ClusterVersions.TestOnly);
+        await ExpectVersionAsync("every node has the new cluster version", _version);
         await ExpectTestCommandAsync("after the upgrade, the new command is applied", via: 2, "200");
         await _token.ExpectAccessAsync("after the upgrade");
         _checks.That(
@@ -82,8 +87,13 @@ internal sealed class RollingUpgrade : IDisposable
             _nodes.All(node => node.IsRunning && !Log(node).Contains("raftqueue: ", StringComparison.Ordinal))
         );
 
-        ExpectRejectedRollback(3);
-        await ExpectRejectedBackupAsync();
+        // Until a release adds a cluster version, the previous release can still read its data.
+        if (_version > initialVersion)
+        {
+            ExpectRejectedRollback(3);
+            await ExpectRejectedBackupAsync();
+        }
+
         await StepAsync("node 3 runs this release again", leader: 3);
         await _token.ExpectAccessAsync("after a restart of node 3");
         await _token.RevokeAsync();
@@ -205,6 +215,8 @@ internal sealed class RollingUpgrade : IDisposable
 
     private async Task ExpectRejectedUpgradeAsync(int via, int[] blockedBy)
     {
+        if ((await Client(via).Administration.GetClusterAsync()).ClusterVersion == _version)
+            return;
         string response;
         try
         {
@@ -227,6 +239,8 @@ internal sealed class RollingUpgrade : IDisposable
 
     private async Task ExpectTestCommandAsync(string name, int via, string expected)
     {
+        if (_version != ClusterVersions.TestOnly)
+            return;
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         http.DefaultRequestHeaders.Authorization = new("Bearer", ReleaseNode.AdminToken);
         string actual = "";
@@ -254,7 +268,7 @@ internal sealed class RollingUpgrade : IDisposable
         string last = Log(node).Split('\n').LastOrDefault(line => line.StartsWith("raftqueue: ", StringComparison.Ordinal)) ?? "";
         _checks.That(
             "after the upgrade, the previous release refuses the data directory and names the version",
-            code == 2 && last.Contains($"the data has cluster version {ClusterVersions.TestOnly}", StringComparison.Ordinal),
+            code == 2 && last.Contains($"the data has cluster version {_version}", StringComparison.Ordinal),
             $"exit code {code}: {last}"
         );
         ExpectRejectedCheck("directory", node.DataDirectory);
@@ -284,7 +298,7 @@ internal sealed class RollingUpgrade : IDisposable
         check.WaitForExit();
         _checks.That(
             $"'raftqueue check' of the previous release reports the version of the {what}",
-            check.ExitCode == 1 && output.Contains($"cluster version {ClusterVersions.TestOnly}", StringComparison.Ordinal),
+            check.ExitCode == 1 && output.Contains($"cluster version {_version}", StringComparison.Ordinal),
             output
         );
     }

@@ -18,7 +18,7 @@ internal sealed class MovedJobs(
 {
     /// <summary>
     /// Moves a job to queue <paramref name="to"/>. Returns false if the job is already in that queue or on its way to another, if
-    /// it has dependencies or dependents, if the shard count is not known yet, if the queue cannot be created, or if the copy
+    /// it must keep its id, if the shard count is not known yet, if the queue cannot be created, or if the copy
     /// would exceed a quota.
     /// </summary>
     /// <param name="roomBytes">See <see cref="OperationRecord.RoomBytes"/>. It is reduced by the size of the copy.</param>

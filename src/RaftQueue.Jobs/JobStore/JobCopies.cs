@@ -4,10 +4,13 @@ namespace RaftQueue.Jobs;
 internal static class JobCopies
 {
     /// <summary>
-    /// Returns whether the job has neither dependencies nor dependents. A copy has a new id, so it would lose those links.
+    /// Returns whether nothing refers to the job's id, which a copy would not have: no dependency, no dependent, and no outside
+    /// system that has yet to complete it.
     /// </summary>
     public static bool CanCopy(ShardState state, in JobRecord job) =>
-        state.Jobs.Rare(job).DependsOn.IsEmpty && !state.Dependencies.HasDependents(job.Sequence);
+        state.Jobs.Rare(job).DependsOn.IsEmpty
+        && !state.Dependencies.HasDependents(job.Sequence)
+        && !(state.Gates.KeepsWaitingExternalJobs && job.AwaitsEvent);
 
     /// <summary>
     /// Returns the job's parent and resume state, and the payload and options that the producer gave it, except for its due time

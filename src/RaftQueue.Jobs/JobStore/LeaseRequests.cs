@@ -102,8 +102,21 @@ internal sealed class LeaseRequests(
             CatchUp(queue, ref budget);
         if (PermitReservations.MayHaveNominee(queue) && limits.LeasesLeft(queue) > 0)
             states.Limited.Reservations.Nominate(queue);
+        int priority = 0;
         while (budget.Jobs > 0 && limits.LeasesLeft(queue) > 0 && NextReady(queue, ref budget) is not 0 and long slot)
         {
+            // Claims are not renewed while urgent jobs are ahead, so that happens before the first job of a lower priority.
+            int previousPriority = priority;
+            priority =
+                (queue.HasLimits || queue.Record.ReadyLimited > 0) && _state.Gates.PriorityPrecedesReservations
+                    ? _jobs.Load(slot).Priority
+                    : 0;
+            if (priority < previousPriority && PermitReservations.MayHaveNominee(queue))
+            {
+                states.Limited.Reservations.Nominate(queue);
+                continue;
+            }
+
             if (!TryGrant(queue, slot, command, ref budget))
                 return;
         }
@@ -115,12 +128,15 @@ internal sealed class LeaseRequests(
     /// </summary>
     private long NextReady(QueueState queue, scoped ref LeaseBudget budget)
     {
-        if (states.Limited.NextReserved(queue) is not 0 and long reserved)
+        long reserved = states.Limited.NextReserved(queue);
+        if (reserved != 0 && !_state.Gates.PriorityPrecedesReservations)
             return reserved;
         long next = queue.NextReady();
         long limited = states.Limited.Next(queue, ref budget.Promotions, budget.Permits);
+        if (reserved != 0 && _jobs.Load(reserved).Priority >= LimitedJobs.NextPriority(_state, queue))
+            return reserved;
         if (limited + next != 0 && !states.Limited.CheckOrHoldQueue(queue, budget.Permits))
-            return 0;
+            return reserved;
         if (limited == 0 || next == 0)
             return limited + next;
         return states.Turns.FirstOf(queue, limited, next);

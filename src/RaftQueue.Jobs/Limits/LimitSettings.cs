@@ -49,12 +49,11 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
     /// Returns the setting that applies to a name: its own, otherwise that of the longest matching prefix. Returns null if the
     /// name is unlimited.
     /// </summary>
-    public Limit? For(ReadOnlySpan<byte> name)
+    public Limit? For(ReadOnlySpan<byte> name) => _byName.Count == 0 ? null : Get(name) ?? PatternFor(name);
+
+    /// <summary>Returns the setting of the longest matching prefix, or null.</summary>
+    public Limit? PatternFor(ReadOnlySpan<byte> name)
     {
-        if (_byName.Count == 0)
-            return null;
-        if (Get(name) is { } own)
-            return own;
         foreach (int length in _prefixLengths)
         {
             if (length <= name.Length && Get([.. name[..length], Wildcard]) is { } shared)

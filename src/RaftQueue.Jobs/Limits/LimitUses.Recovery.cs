@@ -4,6 +4,16 @@ namespace RaftQueue.Jobs;
 
 internal sealed partial class LimitUses
 {
+    /// <summary>Offers the reserved permits again, because an upgrade has changed which jobs may use them.</summary>
+    public void RecheckReserved(long now)
+    {
+        for (TreeEntry last = default; _index.TryNext(last, out TreeEntry next); last = next)
+        {
+            if (next.Minor == 0 && _slab.Read<LimitUse>(next.Value).Claim.ReservesSlot)
+                ScheduleCheck(next.Major, next.Value, now);
+        }
+    }
+
     /// <summary>
     /// Forgets all permits that were lent, borrowed or requested. It must run in every shard while no message is pending. The
     /// messages about permits carry increments, so the counts of two shards never agree again after one of them was lost.

@@ -21,10 +21,9 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 
     /// <summary>Returns how many more jobs may start now; zero or less means none.</summary>
     /// <param name="now">The current time in Unix milliseconds.</param>
-    /// <param name="sequence">The requesting job, which may use a permit that is reserved for it, or 0 for any job.</param>
     /// <param name="queue">The requesting queue's name, empty for another shard, or null to ignore whose turn it is.</param>
-    public long FreePermits(ReadOnlySpan<byte> name, long now, ulong sequence = 0, byte[]? queue = null) =>
-        state.Limits.For(name) is null ? long.MaxValue : FreeIn(Read(name, now, sequence, queue), name, now);
+    public long FreePermits(ReadOnlySpan<byte> name, long now, PermitRequester requester = default, byte[]? queue = null) =>
+        state.Limits.For(name) is null ? long.MaxValue : FreeIn(Read(name, now, requester, queue), name, now);
 
     /// <summary>Returns how many more jobs a configured limit allows to start with this usage.</summary>
     public long FreeIn(in LimitUse use, ReadOnlySpan<byte> name, long now)
@@ -37,20 +36,20 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     /// Returns how many more jobs the named limit's concurrency allows to start. Unlike <see cref="FreePermits"/>, it ignores the
     /// rate.
     /// </summary>
-    public long FreeSlots(ReadOnlySpan<byte> name, long now, ulong sequence) =>
-        state.Limits.For(name) is { } allowed ? FreeSlots(Read(name, now, sequence), allowed, name) : long.MaxValue;
+    public long FreeSlots(ReadOnlySpan<byte> name, long now, PermitRequester requester) =>
+        state.Limits.For(name) is { } allowed ? FreeSlots(Read(name, now, requester), allowed, name) : long.MaxValue;
 
     /// <summary>
     /// Returns whether the API should report the limit as holding jobs back. If another shard manages the limit, having no
     /// permits from that shard does not count until this shard has requested some, or a read sees that none is free.
     /// </summary>
-    public bool IsShownAsFull(ReadOnlySpan<byte> name, long now, byte[] queue, ulong sequence = 0)
+    public bool IsShownAsFull(ReadOnlySpan<byte> name, long now, byte[] queue, PermitRequester requester = default)
     {
-        if (FreePermits(name, now, sequence, queue) > 0)
+        if (FreePermits(name, now, requester, queue) > 0)
             return false;
         if (!Loans.HasRemoteHome(name))
             return true;
-        LimitUse use = Read(name, now, sequence);
+        LimitUse use = Read(name, now, requester);
         return use.Requested > 0
             || use.Spare > 0
             || use.Running >= state.Limits.For(name)!.Concurrency
@@ -79,7 +78,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     /// <summary>Returns whether another queue or shard may be waiting for a job under this limit to end.</summary>
     public bool IsContended(ReadOnlySpan<byte> name, uint queuePage)
     {
-        if (FreeSlots(name, state.Now, sequence: 0) > 0)
+        if (FreeSlots(name, state.Now, requester: default) > 0)
             return false;
         long limit = state.NumberOf(name);
         return Loans.HasRemoteHome(name)
@@ -237,6 +236,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         long free = waits ? FreePermits(name, now, queue: []) : 0;
         if (free <= 0 && use.TurnUntilMs != 0 && TryFindQueue(limit, use.TurnQueue, out TreeEntry holder))
             (waiting, free) = (holder, FreePermits(name, now));
+        if (free <= 0 && use.Claim.ReservesSlot && TryFindOutranking(name, use.Claim, now, out TreeEntry urgent))
+            (waiting, free) = (urgent, 1);
         if (
             waits
             && free <= 0
@@ -245,7 +246,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
             && Loans.Claims.LacksEarlierPermit(use.Claim, name, now)
         )
         {
-            free = FreePermits(name, now, use.Claim.Sequence);
+            free = FreePermits(name, now, new(use.Claim.Sequence));
         }
 
         if (free <= 0)
@@ -271,17 +272,17 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>
-    /// Returns the limit's usage as seen by the job with this sequence number. A permit reservation is omitted if it has expired,
-    /// or if it belongs to that job, which may use the reserved permit. Another queue's turn appears as a reservation, but
-    /// yields to a job's reservation, because they would otherwise withhold the last permit from each other.
+    /// Returns the limit's usage as a job sees it. A permit reservation is omitted if it has expired, or if that job may use the
+    /// reserved permit. Another queue's turn appears as a reservation, but yields to a job's reservation, because they would
+    /// otherwise withhold the last permit from each other.
     /// </summary>
-    public LimitUse Read(ReadOnlySpan<byte> name, long now, ulong sequence = 0, byte[]? queue = null)
+    public LimitUse Read(ReadOnlySpan<byte> name, long now, PermitRequester requester = default, byte[]? queue = null)
     {
         if (!TryFind(state.NumberOf(name), out long slot))
             return default;
         LimitUse use = _slab.Read<LimitUse>(slot);
-        PermitClaim claim = use.Claim.UntilMs > now ? use.Claim : default;
-        bool isOwn = claim.Sequence == sequence;
+        PermitClaim claim = use.Claim.UntilMs > now && !Outranks(requester.Priority, use.Claim) ? use.Claim : default;
+        bool isOwn = claim.Sequence == requester.Sequence;
         bool isWithheld = use.TurnUntilMs > now && queue is not null && use.TurnQueue != state.NumberOf(queue);
         use.Claim = (isOwn ? default : claim) with
         {
@@ -289,6 +290,35 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
             ReservesStart = claim.ReservesStart ? !isOwn : isWithheld,
         };
         return use;
+    }
+
+    /// <summary>Returns whether jobs of this priority may use the permit that an unexpired claim reserves.</summary>
+    public bool Outranks(int priority, in PermitClaim claim) =>
+        priority > 0
+        && claim.ReservesSlot
+        && state.Gates.PriorityPrecedesReservations
+        && priority > state.Jobs.Load(claim.Slot).Priority;
+
+    /// <summary>Finds a waiting queue that can use the reserved permit now.</summary>
+    private bool TryFindOutranking(byte[] name, in PermitClaim claim, long now, out TreeEntry waiting)
+    {
+        long limit = state.NumberOf(name);
+        waiting = new TreeEntry(limit, 0, TreeEntry.MaxValue);
+        if (!Outranks(JobLimits.MaxPriority, claim) || FreePermits(name, now, new(claim.Sequence)) <= 0)
+            return false;
+        for (
+            TreeEntry last = waiting;
+            _index.TryNext(last, out waiting) && waiting.Major == limit && waiting.Minor < PermitLoans.FirstShard;
+            last = waiting
+        )
+        {
+            QueueState queue = state.Queues.At((uint)waiting.Minor);
+            int priority = waiting.Value == 1 ? LimitedJobs.NextPriority(state, queue) : LimitedJobs.HeldPriority(queue, limit);
+            if (Outranks(priority, claim) && FreePermits(name, now, new(Priority: priority), queue.Name) > 0)
+                return true;
+        }
+
+        return false;
     }
 
     /// <summary>Finds the waiting queue whose name has this number.</summary>

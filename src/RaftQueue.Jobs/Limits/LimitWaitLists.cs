@@ -74,14 +74,23 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     }
 
     /// <summary>
-    /// Whether a later job that needs fewer permits has started ahead of the <see cref="Nominee"/>, the queue's first job that
-    /// needs permits from several limits. Permits are then reserved for the nominee so that it does not starve. The flag stays
-    /// set even if the reservations expire.
+    /// Whether later jobs keep the <see cref="Nominee"/> from starting, so that permits are reserved for it. The flag stays set
+    /// even if the reservations expire.
     /// </summary>
     public bool IsOvertaken
     {
-        get => _numbers.GetInt64(24) != 0;
-        set => _numbers.SetInt64(24, value ? 1 : 0);
+        get => (_numbers.GetInt64(24) & 1) != 0;
+        set => _numbers.SetInt64(24, ((long)LostLimits << 1) | (value ? 1L : 0));
+    }
+
+    /// <summary>
+    /// One bit for each of the <see cref="Nominee"/>'s limits, which is set if a later job took its last permit. It is 0 without
+    /// <see cref="VersionGates.ReservesAgainstAllRivals"/>.
+    /// </summary>
+    public int LostLimits
+    {
+        get => (int)(_numbers.GetInt64(24) >> 1);
+        set => _numbers.SetInt64(24, ((long)value << 1) | (IsOvertaken ? 1L : 0));
     }
 
     /// <summary>The number of a limit for whose home shard a lease request has recently waited, or 0.</summary>

@@ -29,7 +29,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
 
     public QueueWideLimits QueueWide { get; } = new(state);
 
-    public PermitReservations Reservations { get; } = new(state);
+    public PermitReservations Reservations => field ??= new PermitReservations(_state, Fetches);
 
     public PermitFetches Fetches => field ??= new PermitFetches(_state, this);
 
@@ -101,14 +101,14 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
             return 0;
         foreach (byte[] name in Reservations.Released)
         {
-            if (_uses.FreePermits(name, _entry.Now, queue: queue.Name) > 0)
+            if (HasPermitForHeld(queue, name))
                 OpenNext(queue, _state.NumberOf(name));
         }
 
         for (; steps > 0 && queue.Limited.TryFirstOpen(out TreeEntry open); steps--)
         {
             JobRecord job = _jobs.Load(open.Value);
-            byte[] full = Fetches.FirstExhausted(queue, _jobs.LimitsOf(job).ToArray()).ToArray();
+            byte[] full = Fetches.FirstExhausted(queue, _jobs.LimitsOf(job).ToArray(), PermitRequester.Like(job)).ToArray();
             if (full.Length == 0)
                 return open.Value;
             TreeEntry first = EntryOf(job, open.Value);
@@ -126,7 +126,10 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// </summary>
     public bool CheckOrHoldQueue(QueueState queue, int wantedJobs)
     {
-        ReadOnlySpan<byte> full = queue.HasLimits ? Fetches.FirstExhausted(queue, queue.Settings.Defaults.Limits) : default;
+        if (!queue.HasLimits)
+            return true;
+        var next = new PermitRequester(Priority: NextPriority(_state, queue));
+        ReadOnlySpan<byte> full = Fetches.FirstExhausted(queue, queue.Settings.Defaults.Limits, next);
         if (full.IsEmpty)
             return true;
         QueueWide.Hold(queue, full);
@@ -156,9 +159,22 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     public long NextReserved(QueueState queue) =>
         PermitReservations.OvertakenJob(queue) is not 0 and long slot
         && _jobs.Load(slot) is var job
-        && Fetches.FirstExhausted(queue, _state.AllLimitsOf(job), job.Sequence).IsEmpty
+        && Fetches.FirstExhausted(queue, _state.AllLimitsOf(job), PermitRequester.Of(job)).IsEmpty
             ? slot
             : 0;
+
+    /// <summary>
+    /// Returns the highest priority among the ready jobs that their own limits do not hold, or 0 if there are none.
+    /// </summary>
+    public static int NextPriority(ShardState state, QueueState queue) =>
+        Math.Max(
+            queue.NextReady() is not 0 and long slot ? state.Jobs.Load(slot).Priority : 0,
+            queue.Limited.TryFirstOpen(out TreeEntry open) ? PriorityOf(open) : 0
+        );
+
+    /// <summary>Returns the highest priority among the wait lists that a limit holds, or 0 if there are none.</summary>
+    public static int HeldPriority(QueueState queue, long limit) =>
+        queue.Limited.TryFirstHeld(limit, out TreeEntry held) ? PriorityOf(held) : 0;
 
     /// <summary>Estimates how many ready jobs the limits allow to start. The estimate may be too high, but not too low.</summary>
     public long Deliverable(QueueState queue) =>
@@ -173,8 +189,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
         {
             long free = starts
-                ? _uses.FreePermits(names.Current, _state.Now, job.Sequence, _queues.At(job.Queue).Name)
-                : _uses.FreeSlots(names.Current, _state.Now, job.Sequence);
+                ? _uses.FreePermits(names.Current, _state.Now, PermitRequester.Of(job), _queues.At(job.Queue).Name)
+                : _uses.FreeSlots(names.Current, _state.Now, PermitRequester.Of(job));
             if (free <= 0)
                 return false;
         }
@@ -189,7 +205,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     {
         for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
         {
-            if (_uses.IsShownAsFull(names.Current, _state.Now, _queues.At(job.Queue).Name, job.Sequence))
+            if (_uses.IsShownAsFull(names.Current, _state.Now, _queues.At(job.Queue).Name, PermitRequester.Of(job)))
                 return names.Current;
         }
 
@@ -329,7 +345,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     {
         for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext(); )
         {
-            if (_uses.FreePermits(names.Current, _entry.Now, queue: queue.Name) <= 0)
+            if (_uses.FreePermits(names.Current, _entry.Now, PermitRequester.Like(job), queue.Name) <= 0)
                 return names.Current;
         }
 
@@ -409,12 +425,17 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
             long limit = _state.NumberOf(names.Current);
             if (!queue.Limited.TryFirstHeld(limit, out _))
                 continue;
-            if (_uses.FreePermits(names.Current, _entry.Now, queue: queue.Name) > 0 || IsWorthFetching(queue, names.Current))
+            if (HasPermitForHeld(queue, names.Current) || IsWorthFetching(queue, names.Current))
                 OpenNext(queue, limit);
             else
                 _uses.Hold(names.Current, queue.Page, _entry.Now);
         }
     }
+
+    private bool HasPermitForHeld(QueueState queue, ReadOnlySpan<byte> name) =>
+        _uses.FreePermits(name, _entry.Now, new(Priority: HeldPriority(queue, _state.NumberOf(name))), queue.Name) > 0;
+
+    private static int PriorityOf(in TreeEntry job) => JobLimits.MaxPriority - (int)(job.Minor >> (TurnBits + 1));
 
     /// <summary>Returns whether the limit's home shard may have a permit, and has not been asked for it yet.</summary>
     private bool IsWorthFetching(QueueState queue, ReadOnlySpan<byte> name) =>

@@ -19,7 +19,7 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
         if (!queue.HasLimits)
             return long.MaxValue;
         if (queue.Limited.QueueHeldBy != 0)
-            return 0;
+            return CanUseReservedPermit(queue) ? 1 : 0;
         long free = long.MaxValue;
         for (var names = new LimitNames(queue.Settings.Defaults.Limits); names.MoveNext(); )
             free = Math.Min(free, _uses.FreePermits(names.Current, _state.Now, queue: queue.Name));
@@ -46,6 +46,13 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
         AddLeasedJobs(queue, before, except: queue.Settings.Defaults.Limits, sign: -1);
         AddLeasedJobs(queue, queue.Settings.Defaults.Limits, except: before, sign: 1);
     }
+
+    /// <summary>A job that arrives while its queue waits may outrank the reservation, and then no timer ends that wait.</summary>
+    private bool CanUseReservedPermit(QueueState queue) =>
+        LimitedJobs.NextPriority(_state, queue) is > 0 and int priority
+        && _uses.NameOf(queue.Limited.QueueHeldBy) is { } name
+        && _uses.Outranks(priority, _uses.ClaimOn(name, _state.Now))
+        && _uses.FreePermits(name, _state.Now, new(Priority: priority), queue.Name) > 0;
 
     private void AddLeasedJobs(QueueState queue, ReadOnlySpan<byte> limits, ReadOnlySpan<byte> except, int sign)
     {

@@ -71,6 +71,8 @@ internal sealed class ShardState
 
     public ref RootPage Root => ref _root;
 
+    public VersionGates Gates => new(Root.ClusterVersion);
+
     /// <summary>
     /// The time to add to every period in which permits are kept for a lease request. The leader proposes that request only after
     /// it has committed and applied the entry that made the permits available.

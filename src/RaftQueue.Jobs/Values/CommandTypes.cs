@@ -1,5 +1,3 @@
-using RaftQueue.Primitives;
-
 namespace RaftQueue.Jobs;
 
 public static class CommandTypes
@@ -8,19 +6,7 @@ public static class CommandTypes
     /// Returns whether a cluster version has this type of command. A node must not propose the command before its shard has such
     /// a version, because every node that applies it would stop.
     /// </summary>
-    public static bool ExistsIn(this CommandType type, byte clusterVersion) =>
-        type switch
-        {
-            (>= CommandType.Settings and <= CommandType.Checkpoint)
-            or (>= CommandType.Enqueue and <= CommandType.LimitPermits)
-            or (>= CommandType.Pause and <= CommandType.StopMove)
-            or CommandType.HoldDependencies
-            or CommandType.PauseDelivery
-            or (>= CommandType.CreateToken and <= CommandType.NameQueue)
-            or (>= CommandType.ClaimName and <= CommandType.ReserveTurn) => clusterVersion >= ClusterVersions.Oldest,
-            CommandType.TestOnly => clusterVersion == ClusterVersions.TestOnly,
-            _ => false,
-        };
+    public static bool ExistsIn(this CommandType type, byte clusterVersion) => new VersionGates(clusterVersion).HasCommand(type);
 
     /// <summary>
     /// Returns whether the command finishes work, frees capacity, or results from work that finished in another shard, or is

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using RaftQueue.Embedded;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Client.Tests;
 
@@ -38,6 +39,24 @@ public sealed class EmbeddedNodeTests : IDisposable
         using var anonymous = new HttpClient { BaseAddress = ClientOf(host).Api.Servers[0] };
         Assert.Equal((int)HttpStatusCode.Unauthorized, (await anonymous.GetReplyAsync("v1/queues")).Status);
         await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task AnOlderClusterVersionIsReportedAndRisesOnlyOnRequest()
+    {
+        await EmbeddedDirectory.CreateAsync(Data, ClusterVersions.Oldest);
+        string id;
+        using (IHost first = Build())
+        {
+            id = (await ClientOf(first).EnqueueAsync("mail", "Ada")).Id;
+            Assert.Equal(ClusterVersions.Oldest, (await ClientOf(first).Administration.GetClusterAsync()).ClusterVersion);
+            Assert.Equal(ClusterVersions.Newest, await ClientOf(first).Administration.UpgradeClusterAsync());
+        }
+
+        using IHost host = Build();
+        Assert.Equal(ClusterVersions.Newest, await ClientOf(host).Administration.UpgradeClusterAsync());
+        Assert.Equal(JobState.Ready, (await ClientOf(host).GetJobAsync(id))!.State);
+        Assert.Single(_log.Lines, line => line.Text.Contains("UpgradeClusterAsync", StringComparison.Ordinal));
     }
 
     [Fact]

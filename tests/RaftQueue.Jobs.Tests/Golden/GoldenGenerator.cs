@@ -13,6 +13,7 @@ public sealed class GoldenGenerator
     public const string CommandsName = "commands.txt";
 
     private const int ModelRuns = 20;
+    private const int ContentionRuns = 6;
     private const int UpgradedModelRuns = 2;
     private const int StepsPerModelRun = 250;
 
@@ -32,6 +33,7 @@ public sealed class GoldenGenerator
         ClusterWorkload.Run(cluster, atMiddle: () => middle = cluster.PadLogs(IntervalHashes.EntriesPerInterval));
         List<List<byte[]>> logs = [.. cluster.Logs];
         logs.AddRange(Enumerable.Range(0, ModelRuns).Select(seed => RecordModelRun(seed, version, version)));
+        logs.AddRange(Enumerable.Range(0, ContentionRuns).Select(seed => RecordContention(seed, version)));
         if (version > ClusterVersions.Oldest)
         {
             byte previous = (byte)(version - 1);
@@ -69,6 +71,17 @@ public sealed class GoldenGenerator
                 : index == StepsPerModelRun / 3 && lastVersion > firstVersion ? lastVersion
                 : ClusterVersions.None;
             log.Add(Entries.Build(index, timestampMs, commands, introduced));
+            return log[^1];
+        });
+        return log;
+    }
+
+    private static List<byte[]> RecordContention(int seed, byte version)
+    {
+        List<byte[]> log = [];
+        ModelRun.CheckContention(seed, (index, timestampMs, commands) =>
+        {
+            log.Add(Entries.Build(index, timestampMs, commands, index == 1 ? version : ClusterVersions.None));
             return log[^1];
         });
         return log;

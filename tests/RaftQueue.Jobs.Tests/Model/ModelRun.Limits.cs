@@ -18,6 +18,70 @@ public sealed partial class ModelRun
 
     private bool _hasLimits;
 
+    /// <summary>
+    /// Runs only steps that compete for scarce permits, which general runs do too rarely to cover reservations.
+    /// </summary>
+    public static ModelCoverage CheckContention(int seed, EntryEncoder encodeEntry)
+    {
+        using var run = new ModelRun(localPages: 0, followerPages: 0, encodeEntry, checkReads: false) { _hasLimits = true };
+        try
+        {
+            run.Contend(new Choices(seed));
+            run.DrainAndCheckForLeaks();
+            return run._model.Coverage;
+        }
+        catch (Exception failure)
+        {
+            throw new InvalidOperationException(
+                $"Seed {seed}: {failure.Message}\nafter:\n{string.Join("\n", run._timeline)}",
+                failure
+            );
+        }
+    }
+
+    private void Contend(Choices choices)
+    {
+        foreach (string name in new[] { "x", "y:*", RatedLimit })
+        {
+            var limit = new Limit(1 + choices.Below(2), name == RatedLimit ? Rate(choices) : null);
+            Add(CommandType.PutLimit, Bodies.PutLimit(name, limit), () => _model.PutLimit(name, limit));
+        }
+
+        if (choices.OneIn(2))
+            Put("b", new SettingsPatch { OtherDefaults = [("limits", SomeLimits(choices))] });
+        for (int step = 0; step < 120; step++, Flush())
+        {
+            _now += choices.OneIn(40) ? 6_000 : choices.Below(200);
+            string[] limits = choices.Of<string[]>(
+                [],
+                ["x"],
+                ["x"],
+                ["y:1"],
+                [RatedLimit],
+                ["x", "y:1"],
+                ["x", "y:2"],
+                [RatedLimit, "y:1"]
+            );
+            int priority = limits.Length > 1 ? choices.Of(0, 1, 1, 1) : choices.Of(0, 0, 0, 0, 2);
+            EnqueueBatch(
+                choices.Of("a", "b"),
+                new PlainJob
+                {
+                    Limits = limits,
+                    Priority = priority,
+                    MaxAttempts = 1,
+                }
+            );
+            if (choices.OneIn(30))
+                ReserveTurn(choices);
+            // Each lease ends by expiring.
+            (string[] queues, int max, long leaseMs) = ([choices.Of("a", "b")], choices.Of(1, 10), choices.Of(100, 400, 1_000));
+            Add(CommandType.Lease, Bodies.Lease(queues, max, leaseMs, "w"), () =>
+                _model.Lease(queues, max, leaseMs, "w", 0, null, 0)
+            );
+        }
+    }
+
     private static string[] SomeLimits(Choices choices)
     {
         string[] names = [.. NamesOfLimits.Where(_ => choices.OneIn(3))];

@@ -500,6 +500,7 @@ public sealed partial class ModelRun : IDisposable
         _model.Space.Add(_local.Output);
         _model.EndsFull = _local.Output.IsStateFull;
         _model.Index = _index;
+        _model.Gates = new(_local.Store.ClusterVersion);
         _model.Begin(_now);
         for (int i = 0; i < results.Count; i++)
             Compare(_pending[i], results[i]);

@@ -19,6 +19,9 @@ public sealed class Shard(Replica replica) : IDisposable
     /// <summary>Gets or sets the timestamp of the next entry, in Unix milliseconds.</summary>
     public long Now { get; set; } = 1_000_000;
 
+    /// <summary>Gets or sets the cluster version to which the next entry raises the state.</summary>
+    public byte ClusterVersion { get; set; } = ClusterVersions.Newest;
+
     /// <summary>Gets the job ids that the last command returned, in order.</summary>
     public List<JobId> Ids { get; } = [];
 
@@ -29,12 +32,12 @@ public sealed class Shard(Replica replica) : IDisposable
     {
         Ids.Clear();
         Tokens.Clear();
-        Replica.Apply(Entries.Build(++_index, Now, [new Command(type, Replica.Local, ++_number, body)]));
+        Replica.Apply(Entries.Build(++_index, Now, [new Command(type, Replica.Local, ++_number, body)], ClusterVersion));
         return ResultText.Of(type, single, Assert.Single(Replica.Results()), Ids, Tokens);
     }
 
     /// <summary>Applies several commands in one entry.</summary>
-    public void RunTogether(Command[] commands) => Replica.Apply(Entries.Build(++_index, Now, commands));
+    public void RunTogether(Command[] commands) => Replica.Apply(Entries.Build(++_index, Now, commands, ClusterVersion));
 
     /// <summary>Applies a command on behalf of a caller, or of none, and returns its result code.</summary>
     public ResultCode RunAs(PlainCaller? caller, CommandType type, byte[] body, bool single = false)

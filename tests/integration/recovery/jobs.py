@@ -105,4 +105,16 @@ def follow_ups():
         time.sleep(0.1)
 
 
-{function.__name__: function for function in (load, ids, shards, finish, permits, follow_ups)}[command]()
+def personal_data():
+    """Stores a marker in payloads, keys and results in every shard. A dependent job is the only one to remain unfinished."""
+    job = {"payload": "ERASE-ME-payload" * 20, "tags": ["user:42"]}
+    unique = {"key": "ERASE-ME-key", "until": "window", "windowMs": 1000}
+    for queue, other in zip(QUEUES, reversed(QUEUES), strict=True):
+        child = call("POST", f"queues/user-{queue}/jobs", {**job, "unique": unique})
+        call("POST", f"queues/parent-{other}/jobs", {"tags": job["tags"], "dependsOn": [child["id"]]})
+        ack(lease(f"user-{queue}", 1), result="ERASE-ME-result")
+    call("POST", "cluster/checkpoint")
+    time.sleep(unique["windowMs"] / 1000)
+
+
+{function.__name__: function for function in (load, ids, shards, finish, permits, follow_ups, personal_data)}[command]()

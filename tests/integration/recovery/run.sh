@@ -145,10 +145,23 @@ recovers_from_doubt() {
 
 restores_backup() {
   local id
+  cp "$scratch/expected" "$scratch/monday.expected"
   raftqueue backup "$scratch/monday.rq" >"$output" 2>&1 && distribute "$scratch/monday.rq" monday.rq && stop_nodes TERM 1 2 3 || return 1
   for id in 1 2 3; do rm -r "$(data_of "$id")" && cp "$scratch/node$id"/{etc/raftqueue/node.json,root} || return 1; done
   on 1 "$(commands_in backup.md "Restore a backup" | head -1)" && follow three-machines.md "Restore a backup" 2 3 &&
     start_all && recovers 1 2 3
+}
+
+has_marker() { grep -rlaF ERASE-ME "$@" >"$output"; } # has_marker PATH…
+
+erases_data() {
+  local id page=security-questions.md
+  passes 1 personal_data && raftqueue backup "$scratch/before.rq" >"$output" 2>&1 && has_marker "$scratch/before.rq" &&
+    follow $page "1. Delete the jobs" 1 && RAFTQUEUE_TOKEN="" no_proxy='*' follow $page "2. Write four checkpoints" 1 || return 1
+  for id in 1 2 3; do
+    has_marker "$(data_of "$id")" && follow $page "3. Empty one node at a time" "$id" && add_job && recovers "$id" 1 2 3 || return 1
+  done
+  raftqueue backup "$scratch/after.rq" >"$output" 2>&1 && ! has_marker "$scratch/after.rq" "$scratch"/node[123]/var/lib/raftqueue
 }
 
 replaces_node() {
@@ -161,6 +174,7 @@ practices_with_dev() {
   local commands node1="$scratch/node1/root"
   commands="$(commands_in backup.md "Restore a backup" | tail -n +2)"
   stop_nodes KILL 1 3 4
+  cp "$scratch/monday.expected" "$scratch/expected"
   RaftQueue__Shards=4 env -C "$node1" raftqueue dev --port $((port + 1)) --peer-port $((port + 11)) >"$scratch/dev.log" 2>&1 &
   dev_pid=$!
   await 120 grep -qs "nodes ready" "$scratch/dev.log" && stop_process "$dev_pid"
@@ -199,6 +213,7 @@ require "troubleshooting: a node with corrupt hard state rejoins with an empty d
 require "troubleshooting: a directory is checked and moved to another machine" moves_node
 require "troubleshooting: the trusted node replaces a state in doubt" recovers_from_doubt
 require "backup and three machines: a backup is restored" restores_backup
+check "security questions: erased data is in no node's files, and in no new backup" erases_data
 require "operations: a lost node is replaced under a new ID" replaces_node
 check "backup: a restore is practiced with raftqueue dev" practices_with_dev
 check "a backup without a leader names the remedy" names_remedy_without_leader

@@ -16,6 +16,8 @@ public sealed class ModelLimits
 
     public long Now { get; set; }
 
+    public VersionGates Gates { get; set; } = new(Primitives.ClusterVersions.Newest);
+
     public int Count => _settings.Count;
 
     /// <summary>Returns the setting stored under exactly this name.</summary>
@@ -32,9 +34,10 @@ public sealed class ModelLimits
     }
 
     /// <summary>Returns the effective setting for a name, taking wildcards into account.</summary>
-    public Limit? For(string name) =>
-        Get(name)
-        ?? _settings
+    public Limit? For(string name) => Get(name) ?? PatternFor(name);
+
+    public Limit? PatternFor(string name) =>
+        _settings
             .Where(set => set.Key.EndsWith('*') && name.StartsWith(set.Key[..^1], StringComparison.Ordinal))
             .OrderBy(set => set.Key.Length)
             .LastOrDefault()
@@ -51,6 +54,8 @@ public sealed class ModelLimits
         if (For(name) is not { } limit)
             return true;
         ModelClaim? claim = ClaimOn(name);
+        if (Gates.PriorityPrecedesReservations && job?.Priority > claim?.Job.Priority)
+            claim = null;
         bool isOthersTurn = starts && queue is not null && IsOthersTurn(name, queue);
         int Withheld(bool isReserved) => (isReserved ? claim!.Job != job : isOthersTurn) ? 1 : 0;
         return UseOf(name).HasSlot(limit, Withheld(claim is { ReservesSlot: true }))

@@ -150,6 +150,11 @@ public sealed class ModelQueue
     /// </summary>
     internal bool IsNomineeOvertaken { get; set; }
 
+    internal bool IsOvertakenByFewerLimits { get; set; }
+
+    /// <summary>The nominee's limits whose last permit went to a later job.</summary>
+    internal HashSet<string> LostLimits { get; } = new(StringComparer.Ordinal);
+
     internal string Text(long? oldestReadyAt, IEnumerable<(string Limit, long Jobs)> heldBy) =>
         ViewText.Queue(Name, Counts, oldestReadyAt, Enqueued, Succeeded, Failed, Retries.Count, IsPaused)
         + ViewText.HeldBy(heldBy)

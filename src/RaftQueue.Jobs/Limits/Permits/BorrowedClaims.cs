@@ -35,7 +35,7 @@ internal sealed class BorrowedClaims(ShardState state, LimitUses uses)
     {
         for (var names = new LimitNames(state.AllLimitsOf(state.Jobs.Load(claim.Slot))); names.MoveNext(); )
         {
-            if (Compare(names.Current, name) >= 0 || uses.FreePermits(names.Current, now, claim.Sequence) > 0)
+            if (Compare(names.Current, name) >= 0 || uses.FreePermits(names.Current, now, new(claim.Sequence)) > 0)
                 continue;
             if (uses.Loans.AwaitsResponse(state.NumberOf(names.Current), now))
                 continue;
@@ -61,7 +61,7 @@ internal sealed class BorrowedClaims(ShardState state, LimitUses uses)
 
     /// <summary>
     /// Called when the last free permit of a claimed limit goes to another shard. If the claiming job could not use the permit
-    /// because it is first in line for another exhausted limit, it counts as overtaken.
+    /// because it is first in line for another exhausted limit, the other shard counts as a later job.
     /// </summary>
     public void NotePermitLeft(in PermitClaim claim, ReadOnlySpan<byte> name, long now)
     {
@@ -69,6 +69,22 @@ internal sealed class BorrowedClaims(ShardState state, LimitUses uses)
             return;
         JobRecord job = state.Jobs.Load(claim.Slot);
         QueueState queue = state.Queues.At(job.Queue);
+        // A job that has already lost another limit is waiting for this one too, whichever limit holds its wait list.
+        if (queue.Limited.LostLimits == 0 && !IsFirstAtOtherLimit(queue, claim.Slot, name, now))
+            return;
+        if (!state.Gates.ReservesAgainstAllRivals)
+        {
+            queue.Limited.IsOvertaken = true;
+            return;
+        }
+
+        Overtaking.RecordLastPermit(state, job, name, byLaterJob: true);
+        Overtaking.Update(state, job);
+    }
+
+    private bool IsFirstAtOtherLimit(QueueState queue, long slot, ReadOnlySpan<byte> name, long now)
+    {
+        JobRecord job = state.Jobs.Load(slot);
         for (var names = new LimitNames(state.AllLimitsOf(job)); names.MoveNext(); )
         {
             // The job first waits for its turn at a slower rate. Reserving that permit now would take other shards' turns.
@@ -77,15 +93,20 @@ internal sealed class BorrowedClaims(ShardState state, LimitUses uses)
             long limit = state.NumberOf(names.Current);
             bool isFirst =
                 queue.Limited.QueueHeldBy == limit
-                || (queue.Limited.TryFirstHeld(limit, out TreeEntry first) && first.Value == claim.Slot);
+                || (queue.Limited.TryFirstHeld(limit, out TreeEntry first) && first.Value == slot);
             if (isFirst && !names.Current.SequenceEqual(name) && !uses.Loans.AwaitsResponse(limit, now))
-                queue.Limited.IsOvertaken = true;
+                return true;
         }
+
+        return false;
     }
 
-    /// <summary>Orders slow rates first, by descending interval, and otherwise by name.</summary>
+    /// <summary>Orders slow rates first, by descending interval, then pattern limits, and otherwise by name.</summary>
     private int Compare(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) =>
-        SlowSpanMs(right).CompareTo(SlowSpanMs(left)) is not 0 and int order ? order : left.SequenceCompareTo(right);
+        RankOf(right).CompareTo(RankOf(left)) is not 0 and int order ? order : left.SequenceCompareTo(right);
+
+    private (long, bool) RankOf(ReadOnlySpan<byte> name) =>
+        (SlowSpanMs(name), state.Gates.ReservesAgainstAllRivals && state.Limits.PatternFor(name) is not null);
 
     private long SlowSpanMs(ReadOnlySpan<byte> name) =>
         state.Limits.For(name) is { } limit && PermitReservations.HasSlowRate(limit) ? limit.Rate!.PerMs : 0;

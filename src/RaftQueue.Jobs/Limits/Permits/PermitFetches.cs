@@ -15,20 +15,19 @@ internal sealed class PermitFetches(ShardState state, LimitedJobs limited) : Job
     /// Returns whether the limit has no permit for a job of the queue, and no lease request should wait for one. While a response
     /// is overdue, the queue waits for no others, so that an unavailable shard delays it once instead of once per limit.
     /// </summary>
-    /// <param name="sequence">The job, if it may use a permit that is reserved for it.</param>
-    public bool IsExhausted(QueueState queue, ReadOnlySpan<byte> name, ulong sequence = 0) =>
-        _uses.FreePermits(name, _state.Now, sequence, queue.Name) <= 0
+    public bool IsExhausted(QueueState queue, ReadOnlySpan<byte> name, PermitRequester requester = default) =>
+        _uses.FreePermits(name, _state.Now, requester, queue.Name) <= 0
         && (
-            _loans.MaxToBorrow(name, _state.Now, sequence, queue.Name) <= 0
+            _loans.MaxToBorrow(name, _state.Now, requester, queue.Name) <= 0
             || _loans.IsOverdue(queue.Limited.AwaitedLimit, _state.Now)
         );
 
     /// <summary>Returns the first of the limits that is exhausted, or an empty span.</summary>
-    public ReadOnlySpan<byte> FirstExhausted(QueueState queue, ReadOnlySpan<byte> limits, ulong sequence = 0)
+    public ReadOnlySpan<byte> FirstExhausted(QueueState queue, ReadOnlySpan<byte> limits, PermitRequester requester = default)
     {
         for (var names = new LimitNames(limits); names.MoveNext(); )
         {
-            if (IsExhausted(queue, names.Current, sequence))
+            if (IsExhausted(queue, names.Current, requester))
                 return names.Current;
         }
 
@@ -47,7 +46,7 @@ internal sealed class PermitFetches(ShardState state, LimitedJobs limited) : Job
         bool needsMore = false;
         for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
         {
-            if (_uses.FreePermits(names.Current, _entry.Now, job.Sequence, queue.Name) > 0)
+            if (_uses.FreePermits(names.Current, _entry.Now, PermitRequester.Of(job), queue.Name) > 0)
                 continue;
             awaited = names.Current.ToArray();
             needsMore = _loans.Fetch(awaited, wantedJobs, UsablePermits(queue, job, awaited), _entry.Now);
@@ -73,7 +72,7 @@ internal sealed class PermitFetches(ShardState state, LimitedJobs limited) : Job
             for (var names = new LimitNames(_jobs.LimitsOf(job).ToArray()); names.MoveNext(); )
             {
                 long permits = Math.Min(wantedJobs, UsablePermits(queue, job, names.Current));
-                if (permits > 0 && _uses.FreePermits(names.Current, _entry.Now, job.Sequence, queue.Name) <= 0)
+                if (permits > 0 && _uses.FreePermits(names.Current, _entry.Now, PermitRequester.Of(job), queue.Name) <= 0)
                     _loans.Fetch(names.Current, permits, permits, _entry.Now);
             }
         }
@@ -81,7 +80,7 @@ internal sealed class PermitFetches(ShardState state, LimitedJobs limited) : Job
 
     private long UsablePermits(QueueState queue, in JobRecord job, ReadOnlySpan<byte> name) =>
         Math.Min(
-            _loans.MaxToBorrow(name, _entry.Now, job.Sequence, queue.Name),
+            _loans.MaxToBorrow(name, _entry.Now, PermitRequester.Of(job), queue.Name),
             LimitNames.Contains(queue.Settings.Defaults.Limits, name)
                 ? queue.Count(JobState.Ready)
                 : queue.Limited.Counts.Ready(_state.NumberOf(name))

@@ -91,11 +91,11 @@ internal sealed class PermitLoans(ShardState state, LimitUses uses, RecordSlab s
     /// Returns how many permits the home shard might lend at once. Returns zero or less if this is the home shard, if this
     /// shard's own jobs exhaust the limit, or if an earlier request is queued or overdue.
     /// </summary>
-    public long MaxToBorrow(ReadOnlySpan<byte> name, long now, ulong sequence, byte[] queue)
+    public long MaxToBorrow(ReadOnlySpan<byte> name, long now, PermitRequester requester, byte[]? queue)
     {
         if (!HasRemoteHome(name))
             return 0;
-        LimitUse use = uses.Read(name, now, sequence, queue);
+        LimitUse use = uses.Read(name, now, requester, queue);
         return use.Requested > 0 && !AwaitsResponse(use, now) ? 0 : uses.FreeIn(use with { Spare = long.MaxValue }, name, now);
     }
 

@@ -56,8 +56,12 @@ public sealed class PermitQueries
     public IEnumerable<(long Limit, long Party)> HoldsOf(ReadOnlySpan<byte> queueName) =>
         _state.Queues.Find(queueName) is { } queue && (queue.HasLimits || queue.Record.ReadyLimited > 0) ? HoldsOf(queue) : [];
 
-    private static IEnumerable<(long Limit, long Party)> HoldsOf(QueueState queue) =>
-        from limit in queue.Limited.HoldingLimits().Take(LimitedJobs.MaxLimitsExamined).Prepend(queue.Limited.QueueHeldBy)
+    private IEnumerable<(long Limit, long Party)> HoldsOf(QueueState queue) =>
+        from limit in queue
+            .Limited.HoldingLimits()
+            .Take(LimitedJobs.MaxLimitsExamined)
+            .Prepend(queue.Limited.QueueHeldBy)
+            .Append(LastLimitOfOvertaken(queue))
         where limit != 0
         select (limit, (long)queue.Page.Value);
 
@@ -74,6 +78,8 @@ public sealed class PermitQueries
         if (!Needs(queueName, limit))
             return false;
         QueueState queue = _state.Queues.Find(queueName)!;
+        if (LastLimitOfOvertaken(queue) == limit)
+            return true;
         bool hasFirst = queue.Limited.TryFirstOpen(out TreeEntry first);
         if (queue.Limited.TryFirstHeld(limit, out TreeEntry held) && (!hasFirst || held.Minor < first.Minor))
             (hasFirst, first) = (true, held);
@@ -89,6 +95,47 @@ public sealed class PermitQueries
     public ReserveTurnCommand TurnFor(byte[] queueName, long limit, long durationMs) =>
         new(_state.LimitUses.NameOf(limit)!, queueName, durationMs + _state.LeaseDelayMs);
 
+    /// <summary>
+    /// Returns false if the limit's permit is reserved against this queue for a job that still lacks another. The queue's turn
+    /// would then only block the jobs that outrank that reservation.
+    /// </summary>
+    public bool CanUseTurn(ReadOnlySpan<byte> queueName, long limit)
+    {
+        if (_state.LimitUses.NameOf(limit) is not { } name || _state.Queues.Find(queueName) is not { } queue)
+            return true;
+        PermitClaim claim = _state.LimitUses.ClaimOn(name, _state.Now);
+        int priority = IsQueueWide(queue, limit)
+            ? LimitedJobs.NextPriority(_state, queue)
+            : LimitedJobs.HeldPriority(queue, limit);
+        return !_state.LimitUses.Outranks(JobLimits.MaxPriority, claim)
+            || _state.LimitUses.Outranks(priority, claim)
+            || LackedBy(claim.Slot).TrueForAll(lacked => lacked == limit);
+    }
+
+    /// <summary>
+    /// Returns the only limit that the queue's overtaken job still lacks, or 0. That job needs a turn, because other queues'
+    /// urgent jobs can keep using its reserved permit.
+    /// </summary>
+    private long LastLimitOfOvertaken(QueueState queue) =>
+        _state.Gates.PriorityPrecedesReservations
+        && PermitReservations.OvertakenJob(queue) is not 0 and long slot
+        && LackedBy(slot) is [long limit]
+            ? limit
+            : 0;
+
+    private List<long> LackedBy(long slot)
+    {
+        JobRecord job = _state.Jobs.Load(slot);
+        List<long> lacked = [];
+        for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
+        {
+            if (Overtaking.Lacks(_state, job, names.Current))
+                lacked.Add(_state.NumberOf(names.Current));
+        }
+
+        return lacked;
+    }
+
     private bool IsQueueWide(QueueState queue, long limit) =>
         queue.HasLimits && LimitNames.Contains(queue.Settings.Defaults.Limits, _state.LimitUses.NameOf(limit));
 
@@ -97,7 +144,7 @@ public sealed class PermitQueries
         bool lacks = false;
         for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
         {
-            if (!_states.Limited.Fetches.IsExhausted(queue, names.Current, job.Sequence))
+            if (!_states.Limited.Fetches.IsExhausted(queue, names.Current, PermitRequester.Of(job)))
                 continue;
             if (_state.NumberOf(names.Current) != limit || _state.Limits.For(names.Current)!.Concurrency == 0)
                 return false;

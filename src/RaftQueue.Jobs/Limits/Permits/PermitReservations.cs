@@ -1,14 +1,14 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>Keeps a job that needs permits from several limits from being starved by later jobs that need fewer.</summary>
+/// <summary>Keeps a job that needs permits from several limits from being starved by later jobs.</summary>
 /// <remarks>
 /// A lease request picks the first such job of its queue, called the nominee, and registers it as waiting at each of its limits.
 /// This registration is called a claim. The nominee claims all of its limits or none, so the claims of one shard cannot deadlock
 /// (across shards, see <see cref="BorrowedClaims"/>). A claim has no effect until a later job that needs fewer permits takes the
-/// last permit of one of these limits. Each limit then reserves a permit for the nominee, which is leased as soon as it has them
-/// all. Claims expire unless lease requests renew them.
+/// last permit of one of these limits, or until other later jobs overtake it (<see cref="Overtaking"/>). Each limit then reserves
+/// a permit for the nominee, which is leased as soon as it has them all. Claims expire unless lease requests renew them.
 /// </remarks>
-internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
+internal sealed class PermitReservations(ShardState state, PermitFetches fetches) : JobStorePart(state)
 {
     private const long ClaimMs = 6_000;
     private const long RenewAfterMs = 1_000;
@@ -54,6 +54,13 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     public void Nominate(QueueState queue)
     {
         long slot = FindNominee(queue);
+        // An urgent job that is about to start needs no claims, and a series of them would make the nominee start over forever.
+        if (slot != 0 && queue.Limited.Nominee is not 0 and long current && Outranks(slot, current) && CanStart(queue, slot))
+        {
+            queue.Limited.NominatedAt = _entry.Now;
+            return;
+        }
+
         if (slot != queue.Limited.Nominee)
             Withdraw(queue);
         if (slot == 0)
@@ -62,6 +69,8 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         queue.Limited.NominatedAt = _entry.Now;
         JobRecord job = _jobs.Load(slot);
         List<byte[]> needed = PermitsOf(job);
+        if (queue.Limited.IsOvertaken && IsBehindUrgentJob(queue, slot))
+            return;
         if (!queue.Limited.IsOvertaken && (IsBehindSimplerJob(queue, job) || needed.Exists(name => IsOthersTurn(queue, name))))
             return;
         if (needed.Exists(name => RivalOn(name, job) is { } rival && Precedes(rival, job)))
@@ -72,6 +81,8 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
                 DropClaims(rival);
         }
 
+        if (queue.Limited.IsOvertaken)
+            Overtaking.Update(_state, job);
         Claim(slot, job, _entry.Now + ClaimMs + _state.LeaseDelayMs);
     }
 
@@ -83,9 +94,8 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         NomineeOf(queue) is not 0 and long slot && queue.Limited.IsOvertaken ? slot : 0;
 
     /// <summary>
-    /// Called when a starting job has acquired a permit of each of these limits. If it took a limit's last permit while an
-    /// earlier job that needs more limits was registered as waiting for that limit, permits are reserved for the earlier job from
-    /// now on, so that it is not starved.
+    /// Called when a starting job has acquired a permit of each of these limits. Reserves permits for each nominee that it has
+    /// overtaken.
     /// </summary>
     public void NoteStart(in JobRecord job, ReadOnlySpan<byte> limits)
     {
@@ -97,10 +107,8 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
             if (_uses.FreePermits(names.Current, _entry.Now) > 0)
                 continue;
             JobRecord nominee = _jobs.Load(claim.Slot);
-            if (!Precedes(nominee, job) || PermitsOf(job).Count >= PermitsOf(nominee).Count)
-                continue;
-            _queues.At(nominee.Queue).Limited.IsOvertaken = true;
-            Claim(claim.Slot, nominee, claim.UntilMs);
+            if (RecordLastPermit(job, nominee, names.Current))
+                Claim(claim.Slot, nominee, claim.UntilMs);
         }
     }
 
@@ -133,11 +141,29 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     private static long NomineeOf(QueueState queue) =>
         queue.Record.ReadyLimited > 0 || queue.HasLimits ? queue.Limited.Nominee : 0;
 
+    /// <summary>Records that a job has exhausted one of a nominee's limits, and returns whether it has overtaken it.</summary>
+    private bool RecordLastPermit(in JobRecord job, in JobRecord nominee, ReadOnlySpan<byte> name)
+    {
+        bool isLater = Precedes(nominee, job);
+        if (isLater && PermitsOf(job).Count < PermitsOf(nominee).Count)
+        {
+            LimitWaitLists lists = _queues.At(nominee.Queue).Limited;
+            (lists.IsOvertaken, lists.LostLimits) = (true, _state.Gates.ReservesAgainstAllRivals ? Overtaking.AllLimits : 0);
+            return true;
+        }
+
+        if (!_state.Gates.ReservesAgainstAllRivals)
+            return false;
+        Overtaking.RecordLastPermit(_state, nominee, name, isLater);
+        return isLater && Overtaking.Update(_state, nominee);
+    }
+
     private void Withdraw(QueueState queue, in JobRecord nominee)
     {
         DropClaims(nominee);
         queue.Limited.Nominee = 0;
         queue.Limited.IsOvertaken = false;
+        queue.Limited.LostLimits = 0;
     }
 
     private void DropClaims(in JobRecord job)
@@ -159,17 +185,26 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         List<byte[]> needed = PermitsOf(job);
         bool isOvertaken = _queues.At(job.Queue).Limited.IsOvertaken;
         bool reserves = isOvertaken && !needed.Exists(name => _uses.IsRateExhaustedFor(name, MaxRateWaitMs, _entry.Now));
-        bool reservesStarts = reserves && needed.TrueForAll(name => _uses.FreeSlots(name, _entry.Now, job.Sequence) > 0);
-        List<byte[]> lacking = isOvertaken ? needed.FindAll(name => _uses.FreePermits(name, _entry.Now, job.Sequence) <= 0) : [];
+        bool reservesStarts =
+            reserves && needed.TrueForAll(name => _uses.FreeSlots(name, _entry.Now, PermitRequester.Of(job)) > 0);
+        List<byte[]> lacking = isOvertaken
+            ? needed.FindAll(name => _uses.FreePermits(name, _entry.Now, PermitRequester.Of(job)) <= 0)
+            : [];
+        bool awaitsPattern = Overtaking.AwaitsPatternLimit(_state, job, needed);
+        bool IsDeferred(byte[] name) =>
+            awaitsPattern && _state.Limits.PatternFor(name) is null && !HasSlowRate(_state.Limits.For(name));
         long longestLackingMs = lacking.Select(SpanMsOf).DefaultIfEmpty().Max();
         foreach (byte[] name in needed)
         {
             bool isDue = reservesStarts || (isOvertaken && HasSlowRate(_state.Limits.For(name)));
             bool reservesStart = isDue && SpanMsOf(name) >= longestLackingMs;
-            SetClaim(name, new PermitClaim(slot, job.Sequence, untilMs, reserves || reservesStart, reservesStart));
+            SetClaim(
+                name,
+                new PermitClaim(slot, job.Sequence, untilMs, (reserves && !IsDeferred(name)) || reservesStart, reservesStart)
+            );
         }
 
-        foreach (byte[] name in lacking)
+        foreach (byte[] name in lacking.Where(name => !IsDeferred(name)))
             _uses.Loans.Request(name, 1, _entry.Now);
     }
 
@@ -196,18 +231,36 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     /// <summary>
     /// Returns whether an earlier job of the queue can start whenever this one can. A reservation would reverse their order.
     /// </summary>
-    private bool IsBehindSimplerJob(QueueState queue, JobRecord job)
-    {
-        byte[] limits = _state.AllLimitsOf(job);
-        return queue
+    private bool IsBehindSimplerJob(QueueState queue, JobRecord job) =>
+        JobsAhead(queue).Any(other => Precedes(_jobs.Load(other), job) && IsSimpler(other, job));
+
+    /// <summary>
+    /// Returns whether a job of a higher priority would be leased instead of the nominee. The claims are then not renewed, so
+    /// they outlast a few such jobs, but keep no permit idle during a backlog of them.
+    /// </summary>
+    private bool IsBehindUrgentJob(QueueState queue, long nominee) =>
+        JobsAhead(queue)
+            .Any(other => Outranks(other, nominee) && (IsSimpler(other, _jobs.Load(nominee)) || CanStart(queue, other)));
+
+    private static IEnumerable<long> JobsAhead(QueueState queue) =>
+        queue
             .Limited.Heads(withSeveralLimits: false)
             .Take(MaxWaitListsExamined)
             .TakeWhile(slot => slot != queue.Limited.Nominee)
             .Prepend(queue.NextReady())
-            .Where(slot => slot != 0)
-            .Select(slot => _jobs.Load(slot))
-            .Any(other => Precedes(other, job) && PermitsOf(other).TrueForAll(name => LimitNames.Contains(limits, name)));
+            .Where(slot => slot != 0);
+
+    private bool IsSimpler(long slot, in JobRecord than)
+    {
+        byte[] limits = _state.AllLimitsOf(than);
+        return PermitsOf(_jobs.Load(slot)).TrueForAll(name => LimitNames.Contains(limits, name));
     }
+
+    private bool Outranks(long slot, long other) =>
+        _state.Gates.PriorityPrecedesReservations && _jobs.Load(slot).Priority > _jobs.Load(other).Priority;
+
+    private bool CanStart(QueueState queue, long slot) =>
+        _jobs.Load(slot) is var job && fetches.FirstExhausted(queue, _state.AllLimitsOf(job), PermitRequester.Of(job)).IsEmpty;
 
     /// <summary>A job's reservation overrides a turn, so a series of them would starve the queue whose turn it is.</summary>
     private bool IsOthersTurn(QueueState queue, byte[] name) =>

@@ -22,9 +22,13 @@ internal sealed class ReservedTurns(ShardApply apply)
 
     public void Clear() => _long.Clear();
 
-    /// <summary>Reserves or renews a queue's turn. Returns false if the turn belongs to a queue that has waited longer.</summary>
+    /// <summary>
+    /// Reserves or renews a queue's turn. Returns false if it would be useless, or another queue has waited longer.
+    /// </summary>
     public bool TryReserve(LimitRotation rotation, Contender queue, long nowMs)
     {
+        if (!apply.Store.Permits.CanUseTurn(queue.Name, rotation.Limit))
+            return false;
         long ageMs = nowMs - rotation.ReservedAtMs;
         if (rotation.Holder == queue && ageMs < RenewAfterMs)
             return true;

@@ -16,6 +16,9 @@ internal static class ClusterVersionCheck
     public static async Task<Problem?> RequireAsync(RequestContext context, byte version, string feature)
     {
         Node node = context.Server.Node;
+        string advice = context.Server.Options.IsEmbedded
+            ? "Call RaftQueueClient.Administration.UpgradeClusterAsync() to raise the embedded node's version."
+            : "Update all nodes, then run 'raftqueue cluster upgrade'.";
         // A version never decreases, so only a shard that seems too old needs its leader's confirmation.
         foreach (ShardId shard in node.Shards.Where(shard => node.ClusterVersionOf(shard) < version))
         {
@@ -25,10 +28,7 @@ internal static class ClusterVersionCheck
             if (!read.Decided)
                 return Outcomes.NotApplied(NotAppliedReason.NoLeader);
             if (!read.Found)
-                return new Problem(
-                    ProblemCode.UpgradeRequired,
-                    $"{feature} requires cluster version {version}. Update all nodes, then run 'raftqueue cluster upgrade'."
-                );
+                return new Problem(ProblemCode.UpgradeRequired, $"{feature} requires cluster version {version}. {advice}");
         }
 
         return null;

@@ -1,0 +1,42 @@
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>
+/// Names every difference between cluster versions. The job store and the reference model ask this type, and never compare
+/// versions themselves. See "Changing what is stored" in docs/internals/development.md.
+/// </summary>
+public readonly record struct VersionGates(byte ClusterVersion)
+{
+    /// <summary>
+    /// Whether later jobs can trigger a permit reservation even if they need as many limits as the waiting job.
+    /// </summary>
+    public bool ReservesAgainstAllRivals => ClusterVersion >= 3;
+
+    /// <summary>Whether a job may use a permit that is reserved for a job of a lower priority.</summary>
+    public bool PriorityPrecedesReservations => ClusterVersion >= 3;
+
+    /// <summary>Whether a move leaves an unfinished external job in its queue.</summary>
+    public bool KeepsWaitingExternalJobs => ClusterVersion >= 3;
+
+    /// <summary>Whether an entry has set the version.</summary>
+    public bool HasVersion => ClusterVersion != ClusterVersions.None;
+
+    /// <summary>Returns the gates by which an entry is applied. A version never decreases.</summary>
+    public VersionGates For(in EntryHeader header) => new(Math.Max(ClusterVersion, header.ClusterVersion));
+
+    /// <inheritdoc cref="CommandTypes.ExistsIn"/>
+    public bool HasCommand(CommandType type) =>
+        type switch
+        {
+            (>= CommandType.Settings and <= CommandType.Checkpoint)
+            or (>= CommandType.Enqueue and <= CommandType.LimitPermits)
+            or (>= CommandType.Pause and <= CommandType.StopMove)
+            or CommandType.HoldDependencies
+            or CommandType.PauseDelivery
+            or (>= CommandType.CreateToken and <= CommandType.NameQueue)
+            or (>= CommandType.ClaimName and <= CommandType.ReserveTurn) => ClusterVersion >= 2,
+            CommandType.TestOnly => ClusterVersion == ClusterVersions.TestOnly,
+            _ => false,
+        };
+}

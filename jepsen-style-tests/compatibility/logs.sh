@@ -37,6 +37,8 @@ mkdir -p "$previous/$replay" && cp -p "$replay"/*.cs{,proj} "$previous/$replay"
 
 dotnet jepsen-style-tests/Simulation/bin/Release/net10.0/RaftQueue.Simulation.dll --fixed "$seeds" --save-logs "$scratch/logs" ||
   abort "the logs are simulated"
+RAFTQUEUE_SAVE_LOGS="$scratch/logs" dotnet test tests/RaftQueue.Jobs.Tests -c Release ${RAFTQUEUE_BUILT:+--no-build} \
+  --filter PermitLoanTests >"$log" 2>&1 && ls "$scratch"/logs/loans-* >>"$log" || abort "the directed tests save logs" "$log"
 hash_logs previous "$previous" Release || abort "the previous release applies every log"
 check "both releases have the same hashes after each of $(wc -l <"$scratch/previous") entries" agrees
 check "an ungated LateAckFinishesOtherWork changes a hash" reveals LateAckFinishesOtherWork

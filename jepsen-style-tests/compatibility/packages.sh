@@ -9,10 +9,11 @@ log="$scratch/pack.log"
 
 on_failure() { tail -20 "$log"; }
 
+# Both packages omit the bundled assemblies of the server, which applications cannot reference (src/BundledServer.props).
 is_compatible() { # is_compatible PROJECT-DIRECTORY [OPTION…]
   dotnet pack "$@" -c Release -v q -nologo -o "$(mktemp -d -p "$scratch")" -p:EnablePackageValidation=true \
     -p:PackageValidationBaselinePath="$(echo "$previous/out/packages/${1##*/}".[0-9]*.nupkg)" \
-    -p:ApiCompatEnableRuleCannotChangeParameterName=true >"$log" 2>&1
+    -p:ApiCompatEnableRuleCannotChangeParameterName=true -p:TargetsForTfmSpecificBuildOutput= >"$log" 2>&1
 }
 
 rejects_new_interface_member() {

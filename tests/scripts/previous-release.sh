@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Extracts the release that tests/previous-release.txt names from the repository's history, builds the requested parts, and prints
 # the directory, which is a cache. The parts are "program", the native executable in out/program, and "packages", the libraries in
-# out/packages.
+# out/packages, without the server's assemblies that two of them bundle.
 #
 # Usage: previous-release.sh [PART…]
 set -euo pipefail
@@ -20,7 +20,9 @@ program() { tests/scripts/publish.sh "$1"; } # program DIRECTORY
 
 packages() { # packages DIRECTORY
   local api
-  for api in src/*/PublicAPI.Shipped.txt; do dotnet pack "$(dirname "$api")" -c Release -v q -nologo -o "$1"; done
+  for api in src/*/PublicAPI.Shipped.txt; do
+    dotnet pack "$(dirname "$api")" -c Release -v q -nologo -o "$1" -p:TargetsForTfmSpecificBuildOutput=
+  done
 }
 
 cached() { # cached FUNCTION DIRECTORY: an interrupted build is never mistaken for a complete one

@@ -1,6 +1,7 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Recovery;
 using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.Primitives;
 using static RaftQueue.Jobs.Tests.Recovery.LoggedCluster;
 
 namespace RaftQueue.Jobs.Tests;
@@ -12,9 +13,17 @@ public sealed class PermitLoanTests : IDisposable
     private const int Borrower = 1;
     private static readonly string Api = QueueIn(Home, "api");
 
-    private readonly LoggedCluster _cluster = new();
+    /// <summary>Set by jepsen-style-tests/compatibility/logs.sh, because random runs rarely reach these cases.</summary>
+    private static readonly string? LogDirectory = Environment.GetEnvironmentVariable("RAFTQUEUE_SAVE_LOGS");
 
-    public void Dispose() => _cluster.Dispose();
+    private readonly LoggedCluster _cluster = new(LogDirectory is null ? ClusterVersions.Newest : ClusterVersions.Oldest);
+
+    public void Dispose()
+    {
+        foreach (LoggedShard shard in LogDirectory is null ? [] : _cluster.Shards)
+            File.WriteAllBytes(Path.Combine(LogDirectory!, $"loans-{shard.Store.StateHash:x}"), shard.EncodedLog);
+        _cluster.Dispose();
+    }
 
     [Fact]
     public void AShardThatWaitedLongTakesNoPermitsAfterItsLastJob()

@@ -16,6 +16,8 @@ internal sealed class LoggedShard(ushort id) : IDisposable
 
     public JobStore Store => Replica.Store;
 
+    public byte[] EncodedLog => [.. _log.SelectMany(entry => entry)];
+
     public int Entries => _log.Count;
 
     /// <summary>The job ids that the last command returned.</summary>
@@ -80,7 +82,7 @@ internal sealed class LoggedShard(ushort id) : IDisposable
 
     private void Apply(long nowMs, Command[] commands, byte version)
     {
-        _log.Add(Support.Entries.Build(Store.AppliedIndex.Next.Value, nowMs, commands, version));
+        _log.Add(Support.Entries.Build(Store.AppliedIndex.Next.Value, nowMs, commands, version, id));
         Replica.Apply(_log[^1]);
     }
 }

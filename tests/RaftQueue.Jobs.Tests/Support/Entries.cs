@@ -11,7 +11,8 @@ public static class Entries
         long index,
         long timestampMs,
         IReadOnlyList<Command> commands,
-        byte clusterVersion = ClusterVersions.Newest
+        byte clusterVersion = ClusterVersions.Newest,
+        ushort shard = 0
     )
     {
         int length = commands.Sum(command => CommandFrame.HeaderSize + command.Body.Length);
@@ -22,7 +23,7 @@ public static class Entries
         var header = new EntryHeader(
             EntryHeader.CurrentFormat,
             clusterVersion,
-            new ShardId(0),
+            new ShardId(shard),
             commands.Count,
             new Term(1),
             new LogIndex(index),

@@ -157,9 +157,9 @@ has_marker() { grep -rlaF ERASE-ME "$@" >"$output"; } # has_marker PATH…
 erases_data() {
   local id page=security-questions.md
   passes 1 personal_data && raftqueue backup "$scratch/before.rq" >"$output" 2>&1 && has_marker "$scratch/before.rq" &&
-    follow $page "1. Delete the jobs" 1 && RAFTQUEUE_TOKEN="" no_proxy='*' follow $page "2. Write four checkpoints" 1 || return 1
+    follow "$page" "1. Delete the jobs" 1 && RAFTQUEUE_TOKEN="" no_proxy='*' follow "$page" "2. Write four checkpoints" 1 || return 1
   for id in 1 2 3; do
-    has_marker "$(data_of "$id")" && follow $page "3. Empty one node at a time" "$id" && add_job && recovers "$id" 1 2 3 || return 1
+    has_marker "$(data_of "$id")" && follow "$page" "3. Empty one node at a time" "$id" && add_job && recovers "$id" 1 2 3 || return 1
   done
   raftqueue backup "$scratch/after.rq" >"$output" 2>&1 && ! has_marker "$scratch/after.rq" "$scratch"/node[123]/var/lib/raftqueue
 }

@@ -134,7 +134,7 @@ public sealed partial class JobModel
             Nominate(queue);
         for (ModelJob? last = null; request.HasRoom && LeasesLeft(queue) > 0 && NextReady(queue) is { } job; last = job)
         {
-            if (Outranks(last, job))
+            if (Limits.Outranks(last, job))
             {
                 Nominate(queue);
                 continue;

@@ -104,7 +104,9 @@ public sealed partial class JobModel
         ModelJob? other = queue.FirstReady is { } first && Limits.HavePermits(first) ? first : null;
         ModelJob? next = free is not null && (other is null || GoesFirst(free, other)) ? free : other;
         return
-            queue is { IsNomineeOvertaken: true, Nominee: { } nominee } && Limits.HavePermits(nominee) && !Outranks(next, nominee)
+            queue is { IsNomineeOvertaken: true, Nominee: { } nominee }
+            && Limits.HavePermits(nominee)
+            && !Limits.Outranks(next, nominee)
             ? nominee
             : next;
     }

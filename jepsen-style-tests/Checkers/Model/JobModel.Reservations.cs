@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using static RaftQueue.Checkers.Model.ModelLimits;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -11,7 +12,6 @@ public sealed partial class JobModel
     private const long ClaimMs = 6_000;
 
     private int _commitMs; // as reported by the last tick
-    private const long MaxRateWaitMs = 5_000;
     private const int MaxLinesExamined = 32;
 
     /// <summary>
@@ -28,9 +28,12 @@ public sealed partial class JobModel
             .Limited.DistinctBy(place => place.Line)
             .OrderBy(place => (place.Priority, place.IsNew, place.Turn))
             .Select(place => _jobs[place.Sequence]);
-        ModelJob? limited = heads.Where(job => hasLimits || job.Limits.Count > 1).Take(MaxLinesExamined).FirstOrDefault(MayClaim);
-        ModelJob? nominee = new[] { limited, queue.FirstReady }.OfType<ModelJob>().Where(MayClaim).MinBy(RankOf);
-        if (Outranks(nominee, queue.Nominee) && Limits.HavePermits(nominee!))
+        ModelJob? limited = heads
+            .Where(job => hasLimits || job.Limits.Count > 1)
+            .Take(MaxLinesExamined)
+            .FirstOrDefault(Limits.MayClaim);
+        ModelJob? nominee = new[] { limited, queue.FirstReady }.OfType<ModelJob>().Where(Limits.MayClaim).MinBy(RankOf);
+        if (Limits.Outranks(nominee, queue.Nominee) && Limits.HavePermits(nominee!))
             return;
         if (nominee != queue.Nominee)
             Withdraw(queue);
@@ -42,21 +45,25 @@ public sealed partial class JobModel
             .TakeWhile(job => job != nominee)
             .Append(queue.FirstReady)
             .OfType<ModelJob>();
-        bool IsSimpler(ModelJob job) => Precedes(job, nominee) && PermitsOf(job).All(nominee.AllLimits.Contains);
+        bool IsSimpler(ModelJob job) => Precedes(job, nominee) && Limits.PermitsOf(job).All(nominee.AllLimits.Contains);
         bool yields = queue.IsNomineeOvertaken
-            ? ahead.Any(job => Outranks(job, nominee) && (IsSimpler(job) || Limits.HavePermits(job)))
-            : ahead.Any(IsSimpler) || PermitsOf(nominee).Any(name => Limits.IsOthersTurn(name, queue.Name));
+            ? ahead.Any(job => Limits.Outranks(job, nominee) && (IsSimpler(job) || Limits.HavePermits(job)))
+            : ahead.Any(IsSimpler) || Limits.PermitsOf(nominee).Any(name => Limits.IsOthersTurn(name, queue.Name));
         if (yields)
             return;
         ModelJob[] rivals =
         [
-            .. PermitsOf(nominee).Select(name => Limits.ClaimOn(name)?.Job).OfType<ModelJob>().Where(job => job != nominee),
+            .. Limits
+                .PermitsOf(nominee)
+                .Select(name => Limits.ClaimOn(name)?.Job)
+                .OfType<ModelJob>()
+                .Where(job => job != nominee),
         ];
         if (rivals.Any(rival => Precedes(rival, nominee)))
             return;
         foreach (ModelJob rival in rivals)
-            DropClaims(rival);
-        Claim(nominee, Now + ClaimMs + (3L * _commitMs));
+            Limits.DropClaims(rival);
+        Limits.Claim(nominee, Now + ClaimMs + (3L * _commitMs));
     }
 
     /// <summary>
@@ -79,51 +86,22 @@ public sealed partial class JobModel
                 .Job.AllLimits.Except(queue.LostLimits)
                 .Any(other => !Limits.HasPermit(other, claim.Job));
             bool anyRivalCounts = Gates.ReservesAgainstAllRivals && (queue.IsNomineeOvertaken || !waitsForEarlierJobs);
-            bool needsFewer = PermitsOf(job).Length < PermitsOf(claim.Job).Length;
+            bool needsFewer = Limits.PermitsOf(job).Length < Limits.PermitsOf(claim.Job).Length;
             queue.IsOvertakenByFewerLimits |= needsFewer;
             if (!anyRivalCounts && !needsFewer)
                 continue;
             Coverage.Add("jobs for which permits were reserved");
             queue.IsNomineeOvertaken = true;
-            Claim(claim.Job, claim.UntilMs);
-        }
-    }
-
-    /// <summary>
-    /// Registers the job with each of its limits until the given time, so that permits can be reserved for it and younger jobs
-    /// cannot starve it. Permits are reserved in order: a rate limit's permit is reserved only once the job could get permits
-    /// from all its rate limits with a longer period and, unless the rate is slow, from all its concurrency limits.
-    /// </summary>
-    private void Claim(ModelJob job, long untilMs)
-    {
-        string[] needed = PermitsOf(job);
-        bool reserves = job.Queue.IsNomineeOvertaken && !needed.Any(name => Limits.IsRateExhaustedFor(name, MaxRateWaitMs));
-        string[] patterns = [.. needed.Where(name => Limits.PatternFor(name) is not null)];
-        bool reservesShared =
-            job.Queue.IsOvertakenByFewerLimits || patterns.All(name => Limits.HasPermit(name, job, starts: false));
-        foreach (string name in needed)
-        {
-            bool isSlow = job.Queue.IsNomineeOvertaken && SpanMsOf(name) > Limits.For(name)!.Rate?.Permits * MaxRateWaitMs;
-            bool reservesStart =
-                (isSlow || (reserves && needed.All(other => Limits.HasPermit(other, job, starts: false))))
-                && needed.All(other => SpanMsOf(other) <= SpanMsOf(name) || Limits.HasPermit(other, job));
-            bool reservesSlot = reserves && (reservesShared || isSlow || patterns.Contains(name));
-            Limits.Claims[name] = new ModelClaim(job, untilMs, reservesSlot || reservesStart, reservesStart);
+            Limits.Claim(claim.Job, claim.UntilMs);
         }
     }
 
     private void Withdraw(ModelQueue queue)
     {
         if (queue.Nominee is { } nominee)
-            DropClaims(nominee);
+            Limits.DropClaims(nominee);
         (queue.Nominee, queue.IsNomineeOvertaken, queue.IsOvertakenByFewerLimits) = (null, false, false);
         queue.LostLimits.Clear();
-    }
-
-    private void DropClaims(ModelJob job)
-    {
-        foreach (string name in Limits.Claims.Keys.Where(name => Limits.Claims[name].Job == job).ToList())
-            Limits.Claims.Remove(name);
     }
 
     /// <summary>
@@ -142,18 +120,4 @@ public sealed partial class JobModel
             Limits.Take(job.AllLimits, starts: false);
         }
     }
-
-    private bool Outranks(ModelJob? job, ModelJob? other) =>
-        Gates.PriorityPrecedesReservations && job?.Priority > other?.Priority;
-
-    private bool MayClaim(ModelJob job) =>
-        PermitsOf(job) is { Length: > 1 } needed && needed.All(name => Limits.For(name)!.Concurrency != 0);
-
-    private string[] PermitsOf(ModelJob job) => [.. job.AllLimits.Where(name => Limits.For(name) is not null)];
-
-    private long SpanMsOf(string name) => Limits.For(name)!.Rate?.PerMs ?? 0;
-
-    private static (int Priority, ulong Sequence) RankOf(ModelJob job) => (-job.Priority, job.Sequence);
-
-    private static bool Precedes(ModelJob job, ModelJob other) => RankOf(job).CompareTo(RankOf(other)) < 0;
 }

@@ -176,8 +176,6 @@ internal sealed partial class SeedRun : IDisposable
     /// </summary>
     public double FaultSeconds { get; private set; }
 
-    public int Entries => _watch.Entries;
-
     public IEnumerable<IReadOnlyList<ReadOnlyMemory<byte>>> Logs => _watch.Logs;
 
     public PagesCompared Pages => _watch.Pages.Compared;

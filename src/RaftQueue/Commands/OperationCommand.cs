@@ -42,7 +42,8 @@ internal static class OperationCommand
             Words.Count(operation.Changed, "job")
                 + (
                     operation.Skipped > 0
-                        ? $", {operation.Skipped} skipped (for example: state changed, unique key in use, has dependencies, or awaits an event)"
+                        ? $", {operation.Skipped} skipped (for example: state changed, unique key in use, "
+                            + "has dependencies, or awaits an event)"
                         : ""
                 )
         );

@@ -10,6 +10,8 @@ namespace RaftQueue.Checkers.Model;
 /// </remarks>
 public sealed class ModelLimits
 {
+    private const long MaxRateWaitMs = 5_000;
+
     private readonly Dictionary<string, Limit> _settings = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ModelLimitUse> _uses = new(StringComparer.Ordinal);
     private readonly Dictionary<string, (string Queue, long UntilMs)> _turns = new(StringComparer.Ordinal);
@@ -123,6 +125,48 @@ public sealed class ModelLimits
 
     /// <summary>Returns the number of leased jobs that use the limit.</summary>
     public long Running(string name) => _uses.GetValueOrDefault(name)?.Running ?? 0;
+
+    /// <summary>
+    /// Registers the job with each of its limits until the given time, so that permits can be reserved for it and younger jobs
+    /// cannot starve it. Permits are reserved in order: a rate limit's permit is reserved only once the job could get permits
+    /// from all its rate limits with a longer period and, unless the rate is slow, from all its concurrency limits.
+    /// </summary>
+    internal void Claim(ModelJob job, long untilMs)
+    {
+        string[] needed = PermitsOf(job);
+        bool reserves = job.Queue.IsNomineeOvertaken && !needed.Any(name => IsRateExhaustedFor(name, MaxRateWaitMs));
+        string[] patterns = [.. needed.Where(name => PatternFor(name) is not null)];
+        bool reservesShared = job.Queue.IsOvertakenByFewerLimits || patterns.All(name => HasPermit(name, job, starts: false));
+        foreach (string name in needed)
+        {
+            bool isSlow = job.Queue.IsNomineeOvertaken && SpanMsOf(name) > For(name)!.Rate?.Permits * MaxRateWaitMs;
+            bool reservesStart =
+                (isSlow || (reserves && needed.All(other => HasPermit(other, job, starts: false))))
+                && needed.All(other => SpanMsOf(other) <= SpanMsOf(name) || HasPermit(other, job));
+            bool reservesSlot = reserves && (reservesShared || isSlow || patterns.Contains(name));
+            Claims[name] = new ModelClaim(job, untilMs, reservesSlot || reservesStart, reservesStart);
+        }
+    }
+
+    internal void DropClaims(ModelJob job)
+    {
+        foreach (string name in Claims.Keys.Where(name => Claims[name].Job == job).ToList())
+            Claims.Remove(name);
+    }
+
+    internal bool MayClaim(ModelJob job) =>
+        PermitsOf(job) is { Length: > 1 } needed && needed.All(name => For(name)!.Concurrency != 0);
+
+    internal string[] PermitsOf(ModelJob job) => [.. job.AllLimits.Where(name => For(name) is not null)];
+
+    private long SpanMsOf(string name) => For(name)!.Rate?.PerMs ?? 0;
+
+    internal bool Outranks(ModelJob? job, ModelJob? other) =>
+        Gates.PriorityPrecedesReservations && job?.Priority > other?.Priority;
+
+    internal static (int Priority, ulong Sequence) RankOf(ModelJob job) => (-job.Priority, job.Sequence);
+
+    internal static bool Precedes(ModelJob job, ModelJob other) => RankOf(job).CompareTo(RankOf(other)) < 0;
 
     private ModelLimitUse UseOf(string name)
     {

@@ -20,6 +20,6 @@ public sealed class ContentionModelTests
             );
         }
 
-        Assert.InRange(coverage["jobs for which permits were reserved"], 50, long.MaxValue);
+        Assert.InRange(coverage["jobs for which permits were reserved"], 2 * TestRuns.Times(24), long.MaxValue);
     }
 }

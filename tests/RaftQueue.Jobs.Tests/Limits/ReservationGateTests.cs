@@ -33,7 +33,7 @@ public sealed class ReservationGateTests : IDisposable
         EnqueueCharges(100);
         Assert.DoesNotContain(invoice, Work(seconds: 60, urgentLimits));
         _shard.ClusterVersion = 3;
-        Assert.Contains(invoice, Work(seconds: 31, urgentLimits));
+        Assert.Contains(invoice, Work(seconds: 21, urgentLimits));
 
         void EnqueueCharges(int count) =>
             _shard.Enqueue(

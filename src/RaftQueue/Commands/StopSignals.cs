@@ -8,9 +8,13 @@ namespace RaftQueue.Commands;
 /// </summary>
 internal sealed class StopSignals : IDisposable
 {
+    /// <summary>A signal to the process group arrives twice if a launcher such as <c>uv run</c> also forwards it.</summary>
+    private const int DuplicateWithinMs = 500;
+
     private readonly CancellationTokenSource _stop = new();
     private readonly CancellationTokenSource _abort = new();
     private readonly PosixSignalRegistration[] _registrations;
+    private long _firstSignalAtMs = -1;
 
     public StopSignals() =>
         _registrations = [
@@ -34,9 +38,11 @@ internal sealed class StopSignals : IDisposable
     private void OnSignal(PosixSignalContext context)
     {
         context.Cancel = true;
-        if (!_stop.IsCancellationRequested)
+        long nowMs = Environment.TickCount64;
+        long firstAtMs = Interlocked.CompareExchange(ref _firstSignalAtMs, nowMs, -1);
+        if (firstAtMs < 0)
             _stop.Cancel();
-        else if (context.Signal != PosixSignal.SIGHUP)
+        else if (context.Signal != PosixSignal.SIGHUP && nowMs - firstAtMs >= DuplicateWithinMs)
             _abort.Cancel();
     }
 }

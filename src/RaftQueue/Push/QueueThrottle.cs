@@ -90,7 +90,8 @@ internal sealed class QueueThrottle(int concurrency, Func<bool> isEndpointDown, 
 
     /// <summary>Records a request that did not succeed.</summary>
     /// <param name="overload">The sign that the endpoint is overloaded or down, or null if only the job is affected.</param>
-    public void OnFailed(string queue, TimeSpan duration, string? overload)
+    /// <param name="mayPause">Whether the queue may slow down further than to one request at a time.</param>
+    public void OnFailed(string queue, TimeSpan duration, string? overload, bool mayPause = true)
     {
         lock (_windows)
         {
@@ -100,7 +101,7 @@ internal sealed class QueueThrottle(int concurrency, Func<bool> isEndpointDown, 
                 return;
             ConcurrencyWindow window = WindowOf(queue);
             string before = Describe(window);
-            window.Decrease(Environment.TickCount64);
+            window.Decrease(Environment.TickCount64, mayPause);
             if (Describe(window) is var after && after != before)
                 log.WriteLine($"raftqueue: {queue} slows down to {after} after {overload}");
         }

@@ -17,7 +17,10 @@ internal static class ResponseBody
     /// <summary>The work is done, so a body that cannot be stored intact is dropped instead of failing the job.</summary>
     public static async Task<JobOutcome> ReadResultAsync(HttpContent content, string jobId, CancellationToken cancellationToken)
     {
-        ReadOnlyMemory<byte> body = await ReadAsync(content, WorkRun.MaxResultBytes, cancellationToken);
+        await using Stream stream = await content.ReadAsStreamAsync(cancellationToken);
+        ReadOnlyMemory<byte> body = await ReadAsync(stream, WorkRun.MaxResultBytes, cancellationToken);
+        // Closing the connection early would abort a route that has not finished its work.
+        await stream.CopyToAsync(Stream.Null, cancellationToken);
         if (body.IsEmpty)
             return JobOutcome.Done();
         string? problem =
@@ -38,7 +41,8 @@ internal static class ResponseBody
     /// <summary>Returns the start of the body without secrets, or an empty string if it is not text.</summary>
     public static async Task<string> ReadErrorAsync(HttpContent content, PushTarget target, CancellationToken cancellationToken)
     {
-        string body = Encoding.UTF8.GetString((await ReadAsync(content, MaxErrorBytes, cancellationToken)).Span);
+        await using Stream stream = await content.ReadAsStreamAsync(cancellationToken);
+        string body = Encoding.UTF8.GetString((await ReadAsync(stream, MaxErrorBytes, cancellationToken)).Span);
         // One line keeps the status in the error's headline, and control characters out of the terminal.
         Rune[] start =
         [
@@ -59,13 +63,8 @@ internal static class ResponseBody
         content.Headers.ContentEncoding.Any(name => !name.Equals("identity", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Returns the whole body, or a part that is longer than <paramref name="maxBytes"/>.</summary>
-    private static async Task<ReadOnlyMemory<byte>> ReadAsync(
-        HttpContent content,
-        int maxBytes,
-        CancellationToken cancellationToken
-    )
+    private static async Task<ReadOnlyMemory<byte>> ReadAsync(Stream stream, int maxBytes, CancellationToken cancellationToken)
     {
-        await using Stream stream = await content.ReadAsStreamAsync(cancellationToken);
         var bytes = new ArrayBufferWriter<byte>();
         while (
             bytes.WrittenCount <= maxBytes && await stream.ReadAsync(bytes.GetMemory(), cancellationToken) is > 0 and int count

@@ -36,10 +36,10 @@ for (const [name, handle, expected, args] of [
     reply(500, gzipSync("No"), { "Content-Encoding": "gzip", "Content-Type": "text/html" }),
     { error: "HTTP 500" },
   ],
-  ["an endless body is dropped", endless, { state: "succeeded", result: undefined }],
+  ["an endless body times out", endless, { attempt: 1, error: /timeout of 3 s/ }, ["--timeout", "3s"]],
   ["a result that the cluster rejects is dropped", reply(200, "\n".repeat(900_000)), { state: "succeeded" }],
   ["an error has its status and body", reply(500, "No\nstock"), { attempt: 1, error: "HTTP 500: No stock" }],
-  ["a redirect is not followed", reply(307, "", { Location: url }), { attempt: 1, error: "HTTP 307" }],
+  ["a redirect is not followed", reply(307, "", { Location: url }), { attempt: 1, error: `HTTP 307 (Location: ${url})` }],
   ["the endpoint can forbid retries", reply(422, "", { "RaftQueue-Retry": "false" }), { state: "dead" }],
   ["a broken connection fails", (response) => response.destroy(), { attempt: 1, error: /^The connection broke/ }],
   ["a stalled body times out", (response) => response.write("x"), { attempt: 1, error: /timeout of 3 s/ }, ["--timeout", "3s"]],
@@ -51,7 +51,24 @@ for (const [name, handle, expected, args] of [
   });
 }
 
+for (const [ending, outcome] of [
+  ["end", "succeeded"],
+  ["destroy", "failed"],
+]) {
+  test(`after 2 MB, the pusher waits for the response's ${ending}`, async (t) => {
+    let isSaved = false;
+    const job = await deliver(t, async (response) => {
+      response.write("x".repeat(2_000_000));
+      await sleep(1000);
+      isSaved = !response.destroyed;
+      response[ending]();
+    });
+    assert.deepEqual([isSaved, job.attempts[0].outcome, job.result], [true, outcome, undefined]);
+  });
+}
+
 for (const [status, retryAfter] of [
+  [409, "3600"],
   [429, "3600"],
   [503, "Mon, 01 Jan 2024 01:00:00 GMT"],
 ]) {
@@ -142,6 +159,16 @@ test("a shutdown releases a request that outlasts the grace period", async (t) =
   await listen(t, () => pusher.kill());
   const pusher = work(t, [job.queue, "--url", url, "--grace", "100ms"]);
   assert.deepEqual([await pusher.exited, await stateOf(job)], [0, "ready"]);
+});
+
+test("a signal that arrives twice does not end the grace period", async (t) => {
+  const job = await enqueue({});
+  await listen(t, async (response) => {
+    for (const pauseMs of [30, 1000]) await sleep(pauseMs, pusher.kill());
+    response.end();
+  });
+  const pusher = work(t, [job.queue, "--url", url]);
+  assert.deepEqual([await pusher.exited, await stateOf(job)], [0, "succeeded"]);
 });
 
 test("the guide's receiver accepts only signed jobs", async (t) => {

@@ -32,11 +32,11 @@ for (const [name, fail, concurrency] of [
 }
 
 for (const [name, handle, slowsDown, job] of [
-  ...[404, 429, 502, 503, 504].map((status) => [status, reply(status), true]),
+  ...[429, 502, 503, 504].map((status) => [status, reply(status), true]),
   ["a broken connection", (response) => response.destroy(), true],
   ["the job's own timeout", hang, true, { timeoutMs: 1000 }],
-  ...[400, 500].map((status) => [status, reply(status), false]),
-  ["404 that forbids a retry", reply(404, "", { "RaftQueue-Retry": "false" }), false],
+  ...[400, 404, 409, 500].map((status) => [status, reply(status), false]),
+  ["503 that forbids a retry", reply(503, "", { "RaftQueue-Retry": "false" }), true],
 ]) {
   test(`${name} fails the attempt, and ${slowsDown ? "slows" : "does not slow"} the queue down`, async (t) => {
     const queue = await enqueueMany(3, { maxAttempts: 1, ...job });
@@ -47,18 +47,20 @@ for (const [name, handle, slowsDown, job] of [
   });
 }
 
-test("Retry-After postpones only its job", async (t) => {
-  const queue = await enqueueMany(1000);
-  await listen(t, reply(429, "", { "Retry-After": 3600 }));
-  const pusher = work(t, [queue, "--url", url, "--concurrency", "10"]);
-  await until(async () => (await countsOf(queue)).scheduled === 1000);
-  assert.doesNotMatch(pusher.output, /slows down/);
-});
+for (const [status, lastChange] of [[409], [429, "a concurrency of 1"], [503, "a concurrency of 1"]]) {
+  test(`${status} with Retry-After leads to ${lastChange ?? "no slowdown"}, and never to a pause`, async (t) => {
+    const queue = await enqueueMany(300);
+    await listen(t, reply(status, "", { "Retry-After": 3600 }));
+    const pusher = work(t, [queue, "--url", url, "--concurrency", "10"]);
+    await until(async () => (await countsOf(queue)).scheduled === 300);
+    assert.equal([...pusher.output.matchAll(/slows down to (.*) after/g)].at(-1)?.[1], lastChange);
+  });
+}
 
-test("a route that disappears during a fast backlog costs few attempts", async (t) => {
+test("an application that disappears during a fast backlog costs few attempts", async (t) => {
   const queue = await enqueueMany(1000);
   let [requests, failures, isRestored] = [0, 0, false];
-  await listen(t, (response) => reply(++requests > 500 && !isRestored && ++failures ? 404 : 204)(response));
+  await listen(t, (response) => reply(++requests > 500 && !isRestored && ++failures ? 502 : 204)(response));
   work(t, [queue, "--url", url, "--concurrency", "10"]);
   await until(() => failures > 0);
   await sleep(3000);

@@ -57,6 +57,7 @@ suite embedded    program  $integration/embedded/run.sh      "${node[@]}" docs/R
                                                              cluster-config/prometheus
 suite examples    both     $integration/examples/run.sh      clients "${client[@]}" "${http[@]}" docs/guides docs/reference
 suite frameworks  program  $integration/frameworks/run.sh    src/RaftQueue.{Sqs,Faktory,JobService,Runtime/Leases}
+suite generated-client program $integration/generated-client/run.sh "${http[@]}"
 suite guides      program  $integration/guides/run.sh        "${node[@]}" docs/README.md docs/guides docs/reference
 suite import      program  $integration/import/run.sh        src/RaftQueue.{Import,Client} src/RaftQueue/Commands/Import* \
                                                              docs/guides/migration

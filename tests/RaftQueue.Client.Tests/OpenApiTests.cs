@@ -103,7 +103,7 @@ public sealed class OpenApiTests
     {
         if (schema["$ref"]?.GetValue<string>().Split('/')[^1] is { } name)
             return MissingFields(name, Schemas[name]!, type);
-        if ((schema["allOf"] ?? schema["oneOf"]) is JsonArray parts)
+        if ((schema["allOf"] ?? schema["oneOf"] ?? schema["anyOf"]) is JsonArray parts)
             return parts.SelectMany(part => MissingFields(path, part!, type));
         if (type.ElementType is { } element && (schema["items"] ?? schema["additionalProperties"]) is JsonObject items)
             return MissingFields(path, items, type.Options.GetTypeInfo(element));

@@ -63,7 +63,7 @@ internal static class SchemaText
         if (!IsShownAt(schema, place))
             return Link(NameOf(schema)!);
         schema = schema.Resolve();
-        if (schema.Items("oneOf") is [_, ..] options)
+        if (schema.Items("oneOf").Concat(schema.Items("anyOf")).ToList() is [_, ..] options)
             return string.Join(" or ", options.Select(Type));
         if (schema["type"] is JsonArray types)
             return string.Join(" or ", types);

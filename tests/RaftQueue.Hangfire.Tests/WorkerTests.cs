@@ -1,3 +1,4 @@
+using System.Net.Mail;
 using Hangfire.InMemory;
 using Hangfire.Server;
 using Hangfire.States;
@@ -190,6 +191,20 @@ public sealed class WorkerTests(Cluster cluster)
     }
 
     [Fact]
+    public async Task AnUnreadableArgumentOfAKnownMethodFailsTheJob()
+    {
+        await using App app = await App.StartAsync(cluster.Options, Key);
+        using var mail = new MailMessage("shop@example.org", "ada@example.org");
+        string id = app.Client.Enqueue<Mailer>(Key, mailer => mailer.Send(mail));
+        JobInfo job = await cluster.WaitForAsync(id, job => job.State != JobState.Leased && job.Attempts.Count > 0);
+        Assert.Equal("failed", job.Attempts[0].Outcome);
+        Assert.Contains("MailAddress", job.Error, StringComparison.Ordinal);
+        await cluster.Admin.ChangeAsync(id, new() { Delay = TimeSpan.Zero });
+        job = await cluster.WaitForAsync(id, job => job.State != JobState.Leased && job.Attempts.Count > 1);
+        Assert.Equal(JobState.Dead, job.State);
+    }
+
+    [Fact]
     public async Task OneWorkerServesItsQueuesInOrder()
     {
         string[] queues = [.. Enumerable.Range(0, 6).Select(i => $"order-{9 - i}")];
@@ -304,5 +319,13 @@ public sealed class WorkerTests(Cluster cluster)
         Assert.Equal(4, queue.Jobs.Count);
         time.Advance(TimeSpan.FromDays(400));
         Assert.Equal(failed, Assert.Single(queue.Jobs).Id);
+    }
+
+    public sealed class Mailer
+    {
+        public MailMessage? Sent { get; private set; }
+
+        [AutomaticRetry(Attempts = 1)]
+        public void Send(MailMessage mail) => Sent = mail;
     }
 }

@@ -21,7 +21,7 @@ internal sealed class JobCreation(StorageConnection connection)
     /// Hangfire's filters decide whether a job is retried. The cluster's own limit only ends a job that keeps crashing its
     /// worker.
     /// </summary>
-    private const int SpareAttempts = 100;
+    public const int SpareAttempts = 100;
 
     private const int MaxRetries = 999_000;
 

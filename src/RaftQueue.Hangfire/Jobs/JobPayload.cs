@@ -1,6 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Hangfire.Common;
 using Hangfire.Storage;
 using RaftQueue.Client;
 
@@ -102,6 +103,20 @@ internal sealed record JobPayload(
             return true;
         }
         catch (JsonException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Returns whether this process has the class and the method, whatever the arguments are.</summary>
+    public bool HasKnownMethod()
+    {
+        try
+        {
+            return (this with { Arguments = new JsonText?[ParameterTypes.Length] }).ToInvocationData().DeserializeJob()
+                is not null;
+        }
+        catch (JobLoadException)
         {
             return false;
         }

@@ -71,8 +71,10 @@ internal sealed class JobExecutor : IDisposable
     {
         JobPayload? payload = JobPayload.Parse(running.Job.Payload?.Text);
         JobData data = StoredJob.DataOf(running.Job, payload);
+        if (data.LoadException is not null && payload?.HasKnownMethod() == true)
+            return FailUnreadable(running.Job, payload, data.LoadException.InnerException!);
         if (payload is null || data.LoadException is not null)
-            return ReleaseUnloadable(running.Job, payload, data.LoadException.InnerException!);
+            return ReleaseUnloadable(running.Job, payload, data.LoadException!.InnerException!);
         var leased = new LeasedJob(running, payload, data);
         if (await CheckParentAsync(leased, data.Job).ConfigureAwait(false) is { } withoutRun)
             return withoutRun;
@@ -229,6 +231,13 @@ internal sealed class JobExecutor : IDisposable
             WarnOnce(job, "A state filter cannot change the JobExpirationTimeout. Use WithJobExpirationTimeout on the storage.");
         if (change.Queue is { } queue && queue != job.Queue && queue != EnqueuedState.DefaultQueue)
             WarnOnce(job, $"A state filter cannot move a job to another queue, so it is retried in {job.Queue}.");
+    }
+
+    /// <summary>No filter runs without the arguments, so this method applies the number of retries itself.</summary>
+    private static JobOutcome FailUnreadable(JobInfo job, JobPayload payload, Exception cause)
+    {
+        string error = new JobParameters(job, payload).AppendTo(cause.ToString());
+        return job.Failures < job.MaxAttempts - JobCreation.SpareAttempts ? JobOutcome.Failed(error) : JobOutcome.Dead(error);
     }
 
     /// <summary>

@@ -59,6 +59,8 @@ internal sealed class JobHandlers
         /// <summary>The maximum number of jobs in one call of the handler.</summary>
         public int BatchSize { get; init; } = 1;
 
+        public bool IsBatch { get; init; }
+
         /// <summary>Whether <c>AddJobHandlers</c> found the handler in an assembly.</summary>
         public bool IsScanned { get; init; }
 
@@ -120,16 +122,11 @@ internal sealed class JobHandlers
         await using AsyncServiceScope scope = services.CreateAsyncScope();
         var context = new JobContext(running, scope.ServiceProvider);
         int? followUpsBefore = null;
-        Func<Task> handle = BuildPipeline(
-            services,
-            (middleware, next) => middleware.HandleAsync(context, next, cancellationToken),
-            CallHandlerAsync
-        );
         JobOutcome? outcome = null;
         bool isPermanent = false;
         try
         {
-            await handle().ConfigureAwait(false);
+            await MiddlewarePipeline.Of(services).HandleAsync(context, CallHandlerAsync, cancellationToken).ConfigureAwait(false);
             return outcome = context.Outcome;
         }
         catch (Exception exception) when (PermanentFailureException.IsPermanent(exception))
@@ -179,16 +176,6 @@ internal sealed class JobHandlers
             running.Resumable.ThrowToMiddleware(original);
         }
     }
-
-    /// <summary>Returns a function that runs an enqueue inside the registered middleware.</summary>
-    public static Func<EnqueueContext, Func<Task>, Task> CreateEnqueueMiddleware(IServiceProvider services) =>
-        (context, send) => BuildPipeline(services, (middleware, next) => middleware.EnqueueAsync(context, next), send)();
-
-    private static Func<Task> BuildPipeline(
-        IServiceProvider services,
-        Func<IJobMiddleware, Func<Task>, Task> call,
-        Func<Task> last
-    ) => services.GetServices<IJobMiddleware>().Reverse().Aggregate(last, (next, middleware) => () => call(middleware, next));
 
     private void Claim(Registration handler, IEnumerable<string> types)
     {

@@ -109,7 +109,7 @@ public static class RaftQueueServiceCollectionExtensions
                 },
                 job => job.DiscardOutcome()
             ));
-        return services.AddHandler<THandler>(registration with { BatchSize = batchOptions.MaxSize });
+        return services.AddHandler<THandler>(registration with { IsBatch = true, BatchSize = batchOptions.MaxSize });
     }
 
     /// <summary>Registers a handler for the queue that its payload declares with <see cref="JobOptionsAttribute"/>.</summary>
@@ -201,6 +201,7 @@ public static class RaftQueueServiceCollectionExtensions
     >(this IServiceCollection services, JobHandlers.Registration registration)
         where THandler : class
     {
+        MiddlewarePipeline.AddTo(services);
         services.TryAddScoped<THandler>();
         services.AddSingleton(registration with { Handler = typeof(THandler) });
         services.TryAddKeyedSingleton<FailingQueues>(registration.ClientName);

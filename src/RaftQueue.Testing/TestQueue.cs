@@ -20,6 +20,7 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
     internal TestQueue(IServiceProvider services, TimeProvider time, JsonSerializerOptions? json, string? clientName)
     {
         IReadOnlyList<JobHandlers> queues = JobHandlers.Of(services.GetServices<JobHandlers.Registration>(), clientName);
+        var middleware = MiddlewarePipeline.Of(services);
         _node = new InProcessNode(time);
         _handler = new ProgressFirstHandler(this, _node.CreateHandler());
         Client = new RaftQueueClient(
@@ -28,7 +29,7 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
                 Servers = [new Uri(InProcessNode.Address)],
                 HttpMessageHandler = _handler,
                 JsonSerializerOptions = json,
-                EnqueueMiddleware = JobHandlers.CreateEnqueueMiddleware(services),
+                EnqueueMiddleware = middleware.EnqueueAsync,
                 // No request is ever lost, so a retry would only delay a rejection, and a timeout would only disturb debugging.
                 MaxRetryDuration = TimeSpan.Zero,
                 RequestTimeout = TimeSpan.FromHours(1),

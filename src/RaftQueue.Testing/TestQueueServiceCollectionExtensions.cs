@@ -27,6 +27,7 @@ public static class TestQueueServiceCollectionExtensions
     {
         foreach (ServiceDescriptor replaced in services.Where(IsClientOrWorkers).ToArray())
             services.Remove(replaced);
+        MiddlewarePipeline.AddTo(services);
         services.TryAddSingleton<ClientRegistry.Replaced>();
         services.AddSingleton(provider => Create(provider, json, clientName: null));
         services.AddSingleton(provider => provider.GetRequiredService<TestQueue>().Client);

@@ -15,7 +15,7 @@ internal static class ClientRegistry
         Func<IServiceProvider, RaftQueueClientOptions> options
     )
     {
-        services.AddLogging();
+        MiddlewarePipeline.AddTo(services.AddLogging());
         if (services.Any(service => service.ServiceType == typeof(Replaced)))
             return services;
         if (services.Any(service => service.ServiceType == typeof(RaftQueueClient) && Equals(service.ServiceKey, clientName)))
@@ -69,7 +69,7 @@ internal static class ClientRegistry
                     if (recent.ShouldLog(message))
                         logger.LogWarning("No node in the cluster has responded yet; still trying: {Error}", message);
                 },
-                EnqueueMiddleware = JobHandlers.CreateEnqueueMiddleware(services),
+                EnqueueMiddleware = MiddlewarePipeline.Of(services).EnqueueAsync,
             }
         );
     }

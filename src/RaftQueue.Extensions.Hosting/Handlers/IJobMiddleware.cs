@@ -4,6 +4,11 @@ namespace RaftQueue.Client;
 /// Middleware that wraps every enqueue and every job handler in the application. Register it with
 /// <c>services.AddSingleton&lt;IJobMiddleware, TenantMiddleware&gt;()</c>. The first one registered is the outermost.
 /// </summary>
+/// <remarks>
+/// Scoped and transient middleware is created in the job's scope, when outer middleware calls <c>next</c>. An enqueue has no
+/// scope, so a class that implements <see cref="EnqueueAsync"/> must neither be scoped nor use a scoped service. Otherwise,
+/// resolving the client throws an <see cref="InvalidOperationException"/>.
+/// </remarks>
 public interface IJobMiddleware
 {
     /// <summary>

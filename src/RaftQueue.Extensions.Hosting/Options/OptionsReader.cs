@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace RaftQueue.Extensions.Hosting;
@@ -16,7 +17,7 @@ internal sealed class OptionsReader<T>(string root, Dictionary<string, OptionsRe
     public delegate string? Setter(T options, string text);
 
     /// <summary>Applies the subsection <paramref name="name"/>, or the root if that is null.</summary>
-    /// <param name="allNames">The names that the application uses. A value anywhere else in the root is an error.</param>
+    /// <param name="allNames">The names that this process uses. The settings of other names are logged and skipped.</param>
     /// <exception cref="OptionsValidationException">A key is unknown, or a value is malformed.</exception>
     public void Read(IServiceProvider services, T options, string? name, IEnumerable<string?> allNames)
     {
@@ -25,20 +26,28 @@ internal sealed class OptionsReader<T>(string root, Dictionary<string, OptionsRe
         string[] sections = [.. allNames.Select(SectionOf).Distinct(StringComparer.Ordinal)];
         IEnumerable<string> known = sections.SelectMany(section => setters.Keys.Select(key => $"{section}:{key}"));
         string hint = $"The settings are {string.Join(", ", setters.Keys)}, in {string.Join(" or ", sections)}";
-        List<string> errors =
-        [
-            .. configuration
-                .GetSection(root)
-                .AsEnumerable()
-                .Where(entry => !string.IsNullOrEmpty(entry.Value)) // WebApplicationFactory gives sections an empty value.
-                .Select(entry => entry.Key)
-                .Except(known, StringComparer.OrdinalIgnoreCase)
-                .Select(path =>
-                    setters.Keys.Contains(ConfigurationPath.GetSectionKey(path), StringComparer.OrdinalIgnoreCase)
-                        ? $"{path} configures nothing that this process has registered. {hint}"
-                        : $"{path} is not a setting. {hint}"
-                ),
-        ];
+        ILookup<bool, string> unusedByIsSetting = configuration
+            .GetSection(root)
+            .AsEnumerable()
+            .Where(entry => !string.IsNullOrEmpty(entry.Value)) // WebApplicationFactory gives sections an empty value.
+            .Select(entry => entry.Key)
+            .Except(known, StringComparer.OrdinalIgnoreCase)
+            .ToLookup(path => setters.Keys.Contains(ConfigurationPath.GetSectionKey(path), StringComparer.OrdinalIgnoreCase));
+        List<string> errors = [.. unusedByIsSetting[false].Select(path => $"{path} is not a setting. {hint}")];
+
+        // Several processes may share one settings file. Every name is read, so only the first one logs.
+        if (unusedByIsSetting.Contains(true) && SectionOf(name) == sections[0])
+        {
+            services
+                .GetService<ILoggerFactory>()
+                ?.CreateLogger("RaftQueue")
+                .LogWarning(
+                    "These settings configure nothing that this process has registered: {Paths}. {Hint}",
+                    string.Join(", ", unusedByIsSetting[true]),
+                    hint
+                );
+        }
+
         foreach ((string key, Setter set) in setters)
         {
             string path = $"{SectionOf(name)}:{key}";

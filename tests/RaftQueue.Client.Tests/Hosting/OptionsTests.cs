@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using RaftQueue.Extensions.Hosting;
 
@@ -14,13 +15,25 @@ public sealed class OptionsTests
     [InlineData("Workers:mail:LeaseDuration", "30", "LeaseDuration must be a duration")]
     [InlineData("Workers:mail:LeaseDuration", "13:00:00", "LeaseDuration must be between")]
     [InlineData("Workers:mail:Concurency", "5", "RaftQueue:Workers:mail:Concurency is not a setting")]
-    [InlineData("Workers:mial:Concurrency", "5", "RaftQueue:Workers:mial:Concurrency configures nothing that this process has")]
     [InlineData("Workers", "5", "RaftQueue:Workers is not a setting")]
     public async Task AnInvalidWorkerSettingStopsTheHost(string key, string value, string expected)
     {
         HostApplicationBuilder builder = Builder((key, value));
         builder.Services.AddRaftQueue("http://127.0.0.1:1").AddJobHandler<int, Handler>("mail");
         await AssertFailsAsync<OptionsValidationException>(builder, expected);
+    }
+
+    [Fact]
+    public async Task TheSettingsOfAnUnhandledQueueAreLoggedOnce()
+    {
+        using var log = new LogLines();
+        HostApplicationBuilder builder = Builder(("Workers:reports:Concurrency", "5"));
+        builder.Services.AddSingleton<ILoggerProvider>(log).AddRaftQueue("http://127.0.0.1:1");
+        builder.Services.AddJobHandler<int, Handler>("mail").AddJobHandler<int, Handler>("sms");
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        await host.StopAsync();
+        Assert.Single(log.From(LogLevel.Warning), line => line.Text.Contains("reports:Concurrency", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -91,6 +91,20 @@ public sealed class JobsService(Node node)
     public static bool IsFinished(in ReadOutcome read) =>
         JobAccess.ViewOf(read).State is JobState.Succeeded or JobState.Dead or JobState.Cancelled;
 
+    /// <summary>Returns a job's state, or null if it is unknown or in a queue that the caller may not use.</summary>
+    public async Task<JobState?> PeekStateAsync(Caller caller, JobId id)
+    {
+        ReadOutcome read = await node.ReadJobAsync(
+                id,
+                withPayload: false,
+                0,
+                ReadConsistency.Linearizable,
+                CancellationToken.None
+            )
+            .ConfigureAwait(false);
+        return read.Decided && read.Found && JobAccess.ViewOf(read) is var job && caller.MayUse(job.Queue) ? job.State : null;
+    }
+
     /// <summary>Cancels a job. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>
     /// <param name="force">Whether to end the job's lease.</param>
     public Task<JobOutcome> CancelAsync(Caller caller, JobId id, long? ifVersion, bool force = false) =>

@@ -27,8 +27,8 @@ public sealed partial class WorkTests
 
     [Theory]
     [InlineData("leased", 2, "3 of 25")]
-    [InlineData("scheduled", 1, "3 (1 of 25 failures)")]
-    [InlineData("succeeded", 0, "3 (0 of 25 failures)")]
+    [InlineData("scheduled", 1, "3 (limit: 25 without progress)")]
+    [InlineData("succeeded", 0, "3 (limit: 25 without progress)")]
     public void AJobIsShownWithItsConfiguredLimitAfterAStepHasResetItsFailures(string state, int failures, string expected)
     {
         string json = $$"""{"id":"1","queue":"q","state":"{{state}}","attempt":3,"maxAttempts":25,"failures":{{failures}} }""";

@@ -110,10 +110,10 @@ const idsAndNumbers = new RegExp(
 /** Replaces the IDs and numbers in an error, except status codes, with #, as the cluster does for failure reasons. */
 export const withoutIds = (error) => error.replace(idsAndNumbers, (_, statusCode) => statusCode ?? '#');
 
-/** Returns a text such as "3 of 25", or "3 (1 of 25 failures)" if progress has reset the failures, which the limit counts. */
+/** Returns a text such as "3 of 25", or "3 (limit: 25 without progress)" if progress has reset the job's failures. */
 export function attemptOfLimit(job) {
   const { state, attempt, maxAttempts, failures } = job;
   const counted = failures < maxAttempts && ['leased', 'succeeded', 'cancelled'].includes(state) ? failures + 1 : failures;
-  const limit = attempt > counted ? `(${failures} of ${maxAttempts} failures)` : `of ${maxAttempts}`;
+  const limit = attempt > counted ? `(limit: ${maxAttempts} without progress)` : `of ${maxAttempts}`;
   return hangfireAttempt(job) ?? `${attempt} ${limit}`;
 }

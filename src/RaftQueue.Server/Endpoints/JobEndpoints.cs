@@ -130,7 +130,17 @@ internal static class JobEndpoints
             return problem;
         if (!TryReadId(context, out JobId id))
             return Outcomes.Rejected(ResultCode.JobNotFound);
-        return await context.RespondAsync(context.Services.Jobs.CancelAsync(context.Caller, id, version, force), WriteJobAsync);
+        Task<JobOutcome> cancelling = context.Services.Jobs.CancelAsync(context.Caller, id, version, force);
+        Problem? rejection = await context.RespondAsync(cancelling, WriteJobAsync);
+        if (rejection?.Code != ProblemCode.WrongState)
+            return rejection;
+        string state = await context.Services.Jobs.PeekStateAsync(context.Caller, id) switch
+        {
+            JobState.Succeeded => "has succeeded",
+            JobState.Dead => "is dead",
+            _ => "has finished",
+        };
+        return new Problem(ProblemCode.WrongState, $"Job {id} {state}, so it cannot be cancelled.");
     }
 
     private static async Task<Problem?> RetryAsync(RequestContext context)

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Microsoft.Extensions.Logging;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
@@ -12,7 +13,7 @@ internal static class Metrics
 {
     /// <summary>Creates the meter provider for one node.</summary>
     /// <param name="scope">The scope of this node's meters. One process may run several nodes, as tests do.</param>
-    public static MeterProvider Collect(ServerOptions options, IMeterFactory scope)
+    public static MeterProvider Collect(ServerOptions options, IMeterFactory scope, ILogger logger)
     {
         MeterProviderBuilder builder = Sdk.CreateMeterProviderBuilder()
             .SetResourceBuilder(
@@ -35,9 +36,8 @@ internal static class Metrics
                 prometheus.ScopeInfoEnabled = false;
                 prometheus.ScrapeResponseCacheDurationMilliseconds = 0;
             });
-        // Export only if an endpoint is configured, because the exporter would otherwise default to a collector on localhost.
-        if (!string.IsNullOrEmpty(Environment.GetEnvironmentVariable("OTEL_EXPORTER_OTLP_ENDPOINT")))
-            builder.AddOtlpExporter();
+        if (OtlpExport.IsConfigured)
+            builder.AddLoggedOtlpExporter(logger);
         return builder.Build();
     }
 

@@ -167,4 +167,7 @@ internal static partial class ServerLog
         "Could not give flooding hosts their own accept queue, so they may delay others: {Reason}"
     )]
     public static partial void FloodNotSeparated(ILogger logger, string reason);
+
+    [LoggerMessage(46, LogLevel.Warning, "Metrics could not be exported to {Collector} with {Protocol}: {Error}")]
+    public static partial void MetricsExportFailed(ILogger logger, string collector, string protocol, string error);
 }

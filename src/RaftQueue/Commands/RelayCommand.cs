@@ -5,6 +5,7 @@ using OpenTelemetry.Metrics;
 using RaftQueue.Client;
 using RaftQueue.Outbox;
 using RaftQueue.Relay;
+using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Commands;
 
@@ -68,9 +69,12 @@ internal static class RelayCommand
             ?? throw new UsageException($"DATABASE is missing, and {Variable} is not set.");
         await using DbDataSource database = DatabaseAddress.Open(address);
         using RaftQueueClient client = settings.ConnectSilently(parsed);
-        using MeterProvider? metrics = string.IsNullOrEmpty(Environment.GetEnvironmentVariable("OTEL_EXPORTER_OTLP_ENDPOINT"))
-            ? null
-            : Sdk.CreateMeterProviderBuilder().AddMeter("RaftQueue.Outbox").AddOtlpExporter().Build();
+        using MeterProvider? metrics = OtlpExport.IsConfigured
+            ? Sdk.CreateMeterProviderBuilder()
+                .AddMeter("RaftQueue.Outbox")
+                .AddLoggedOtlpExporter(new StandardErrorLogger())
+                .Build()
+            : null;
         using var signals = new StopSignals();
         var relay = new OutboxRelay(database, client, new StandardErrorLogger(), schema);
         try

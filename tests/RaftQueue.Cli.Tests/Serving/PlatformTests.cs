@@ -99,6 +99,24 @@ public sealed class PlatformTests : IDisposable
         Assert.All(_log, line => Assert.Matches($"{Timestamp}$", (string?)JsonNode.Parse(line)!["Timestamp"]));
     }
 
+    [Theory]
+    [InlineData("", "grpc")]
+    [InlineData("http/protobuf", "http/protobuf")]
+    public async Task AFailedMetricsExportIsLoggedWithItsProtocol(string setting, string protocol)
+    {
+        await StartAsync(
+            new()
+            {
+                ["OTEL_EXPORTER_OTLP_ENDPOINT"] = $"http://127.0.0.1:{_port}",
+                ["OTEL_EXPORTER_OTLP_PROTOCOL"] = setting,
+                ["OTEL_METRIC_EXPORT_INTERVAL"] = "2000",
+            }
+        );
+        string expected = $"Metrics could not be exported to 127.0.0.1:{_port} with {protocol}";
+        if (!_log.Exists(line => line.Contains(expected, StringComparison.Ordinal)))
+            await ReadLogUntilAsync(expected);
+    }
+
     [Fact]
     public async Task ACommandReadsItsTokenFromAFile()
     {

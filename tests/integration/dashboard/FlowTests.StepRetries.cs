@@ -50,7 +50,7 @@ public sealed partial class FlowTests
             );
         }
         await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", page =>
-            Expect(page.GetByText("3 (1 of 5 failures)", new() { Exact = true })).ToBeVisibleAsync()
+            Expect(page.GetByText("3 (limit: 5 without progress)", new() { Exact = true })).ToBeVisibleAsync()
         );
     }
 

@@ -45,6 +45,21 @@ public sealed class ReasonsTests(Chromium chromium, LocalCluster cluster) : ICla
     }
 
     [Fact]
+    public async Task ADeadJobsPayloadIsOnTheFirstScreenAndOurFramesAreCollapsed()
+    {
+        string frames = string.Concat(Enumerable.Repeat("\n   at Shop.Pay()\n   at RaftQueue.Client.StepCall`1.RunAsync()", 30));
+        await CreateDeadJobsAsync("deep", 1, _ => $"Shop.DeclinedException: No funds{frames}");
+        string id = (await cluster.JsonAsync("jobs", "deep")).GetProperty("id").GetString()!;
+        await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", async page =>
+        {
+            await page.SetViewportSizeAsync(1280, 720);
+            await Expect(page.GetByLabel("Payload", new() { Exact = true })).ToBeInViewportAsync();
+            await Expect(page.GetByLabel("Failure reason", new() { Exact = true })).Not.ToContainTextAsync("StepCall");
+            await Chromium.CheckLayoutAsync(page, "deep-stack");
+        });
+    }
+
+    [Fact]
     public async Task ALongTypeWrapsBetweenItsPartsOnAPhone()
     {
         const string BrokenOrClippedWords = """

@@ -26,18 +26,34 @@ export function Job({ id }) {
   const path = `jobs/${encodeURIComponent(id)}`;
   const { data: job, error, refresh } = useLive(path, 1000, readJob);
   const flow = useFlowOfJob(id, job?.state);
-  const [isEditing, setEditing] = useState(false);
+  const [editedState, setEditedState] = useState(null);
+  const isEditing = editedState !== null;
   if (!job) return html`<${Heading} title="Job" /><${Failure} error=${error} />`;
   const close = async () => {
     await refresh();
-    setEditing(false);
+    setEditedState(null);
   };
   const mayComplete = job.external && (may('complete') || may('operate'));
   const edit =
     mayEdit() &&
     job.state !== 'leased' &&
     !job.movedTo &&
-    html`<button type="button" onClick=${() => setEditing(true)}>${job.state === 'dead' ? 'Edit and retry' : 'Edit'}</button>`;
+    html`<button type="button"
+      onClick=${() => setEditedState(job.state)}>${job.state === 'dead' ? 'Edit and retry' : 'Edit'}</button>`;
+  // A dead job's payload follows its error. It does not move during an edit, which would discard the form's content.
+  const isDead = (editedState ?? job.state) === 'dead';
+  const payload = html`
+    <${HangfireCall} job=${job} />
+    <${CeleryTask} payload=${job.payload} />
+    ${
+      job.payloadHidden
+        ? html`<${HiddenPayload} />`
+        : job.payloadBase64 !== undefined
+          ? html`<${Bytes} job=${job} />`
+          : isEditing
+            ? html`<${PayloadForm} job=${job} path=${path} refresh=${refresh} close=${close} />`
+            : html`<${Content} title="Payload" json=${job.payload}>${edit}<//>`
+    }`;
   return html`
     <${Heading} title=${describeCall(job)?.name || (job.type ?? 'Job')}>
       ${mayComplete && html`<${ExternalButtons} key=${job.id} job=${job} path=${path} refresh=${refresh} />`}
@@ -45,6 +61,7 @@ export function Job({ id }) {
     <//>
     <${Failure} error=${error} />
     <${LastFailure} job=${job} />
+    ${isDead && payload}
     <${CurrentWait} job=${job} flow=${flow.data} />
     <${CurrentSleep} job=${job} />
     <${FlowSummary} job=${job} flow=${flow} refresh=${refresh} />
@@ -53,17 +70,7 @@ export function Job({ id }) {
     <div class="columns">
       <${Facts} job=${job} flow=${flow.data} />
       <div>
-        <${HangfireCall} job=${job} />
-        <${CeleryTask} payload=${job.payload} />
-        ${
-          job.payloadHidden
-            ? html`<${HiddenPayload} />`
-            : job.payloadBase64 !== undefined
-              ? html`<${Bytes} job=${job} />`
-              : isEditing
-                ? html`<${PayloadForm} job=${job} path=${path} refresh=${refresh} close=${close} />`
-                : html`<${Content} title="Payload" json=${job.payload}>${edit}<//>`
-        }
+        ${!isDead && payload}
         <${ResumeState} job=${job} path=${path} refresh=${refresh} />
         ${job.progress && html`<${Content} title="Progress" json=${job.progress} />`}
         ${job.result && job.result !== '""' && html`<${Content} title="Result" json=${job.result} />`}
@@ -86,7 +93,7 @@ function LastFailure({ job }) {
   const title = isDead ? 'Failure reason' : 'Last failure';
   const next = job.state === 'scheduled' && html`, next attempt <${Time} at=${job.runAt} />`;
   return html`
-    <section class="card">
+    <section class="card last-failure">
       <h2>${title} ${!isDead && html`<small>attempt ${attemptOfLimit(job)}${next}</small>`}</h2>
       ${errorSummary(job.error).map((line) => html`<div><strong class="error">${breakable(line)}</strong></div>`)}
       <${Explanation} error=${job.error} />
@@ -96,17 +103,21 @@ function LastFailure({ job }) {
 
 const pythonChainLink = /\n\n(?:The above exception was the direct cause|During handling of the above exception).*:\n\n/;
 
+const libraryFrames = /\n +at (?:RaftQueue\.(?:Client|Extensions|Hangfire)\.|.*node_modules[\\/]raftqueue[\\/]).*/g;
+
 /** Python prints the causes of an exception first. They are usually inside libraries, and would hide the handler's frames. */
 function ErrorText({ error, label }) {
   const whole = error.trim();
   const parts = whole.split(pythonChainLink);
   const causes = parts.length - 1;
+  const shown = parts.at(-1).replace(libraryFrames, '');
+  const summary = causes > 0 ? `Full traceback, with ${plural(causes, 'earlier exception')}` : 'Full stack trace';
   return html`
-    <pre tabindex="0" aria-label=${label}>${parts.at(-1)}</pre>
+    <pre tabindex="0" aria-label=${label}>${shown}</pre>
     ${
-      causes > 0 &&
+      shown !== whole &&
       html`<details class="causes">
-        <summary>Full traceback, with ${causes} earlier ${causes === 1 ? 'exception' : 'exceptions'}</summary>
+        <summary>${summary}</summary>
         <pre tabindex="0" aria-label=${`${label} with its causes`}>${whole}</pre>
       </details>`
     }`;

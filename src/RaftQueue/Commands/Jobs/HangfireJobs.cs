@@ -22,13 +22,13 @@ internal static partial class HangfireJobs
 
     /// <summary>
     /// Returns a text such as "2 of 3" for any job. Crashes and custom filters can add attempts to those of a Hangfire job, whose
-    /// limit is then unknown. If progress has reset a job's failures, which its limit counts, the text is "3 (1 of 25 failures)".
+    /// limit is then unknown. If progress has reset a job's failures, the text is "3 (limit: 25 without progress)".
     /// </summary>
     public static string AttemptOfLimit(JobInfo job)
     {
         int? limit = AttemptsOf(job);
         if (limit is null && job.AttemptLimit > job.MaxAttempts)
-            return $"{job.Attempt} ({job.Failures} of {job.MaxAttempts} failures)";
+            return $"{job.Attempt} (limit: {job.MaxAttempts} without progress)";
         int needed = job.IsFinished || job.State == JobState.Leased ? job.Attempt : job.Attempt + 1;
         return needed > limit ? $"{job.Attempt}" : $"{job.Attempt} of {limit ?? job.MaxAttempts}";
     }

@@ -3,8 +3,11 @@ namespace RaftQueue.Client;
 /// <summary>The context that middleware receives when a job or a batch of jobs is enqueued.</summary>
 public sealed class EnqueueContext
 {
-    internal EnqueueContext(string queue, IReadOnlyList<NewJob> jobs)
+    /// <summary>Creates a context, for example to test middleware.</summary>
+    public EnqueueContext(string queue, IReadOnlyList<NewJob> jobs)
     {
+        ArgumentNullException.ThrowIfNull(queue);
+        ArgumentNullException.ThrowIfNull(jobs);
         Queue = queue;
         Jobs = jobs;
     }

@@ -174,7 +174,7 @@ public interface IRaftQueueClient
     /// jobs.WaitForResultAsync&lt;Receipt&gt;(job.Id)</c>.
     /// </summary>
     /// <remarks>
-    /// The wait continues through retries, and ending it does not cancel the job. A result is available for the job's
+    /// The wait outlasts retries and outages, and ending it does not cancel the job. A result is available for the job's
     /// <see cref="JobSettings.Keep"/>. If a job can succeed without one, use a nullable type, because its result is null.
     /// </remarks>
     /// <exception cref="JobFailedException">The job died, was cancelled, or was moved to another queue.</exception>

@@ -6,7 +6,8 @@ namespace RaftQueue.Client;
 public sealed partial class RaftQueueClient
 {
     /// <summary>The longest wait of one request, which is below the idle timeouts of common proxies.</summary>
-    private static readonly TimeSpan MaxPollTime = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan MaxPollTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan OutagePause = TimeSpan.FromMilliseconds(250);
 
     /// <inheritdoc/>
     public Task<JobInfo?> GetJobAsync(string id, CancellationToken cancellationToken = default) =>
@@ -18,15 +19,22 @@ public sealed partial class RaftQueueClient
         TimeSpan limit = timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout;
         ArgumentOutOfRangeException.ThrowIfLessThan(limit, TimeSpan.Zero, nameof(timeout));
         long start = Stopwatch.GetTimestamp();
-        TimeSpan remaining = limit;
         while (true)
         {
-            TimeSpan wait = remaining < MaxPollTime ? remaining : MaxPollTime;
-            JobInfo? job = await PollAsync(id, wait, cancellationToken).ConfigureAwait(false);
-            remaining = limit - Stopwatch.GetElapsedTime(start);
-            if (job is null || job.IsFinished || remaining <= TimeSpan.Zero)
-                return job;
+            try
+            {
+                TimeSpan wait = Remaining() is var remaining && remaining < MaxPollTime ? remaining : MaxPollTime;
+                JobInfo? job = await PollAsync(id, wait, cancellationToken).ConfigureAwait(false);
+                if (job is null || job.IsFinished || Remaining() == TimeSpan.Zero)
+                    return job;
+            }
+            catch (RaftQueueException exception) when (exception.Status is 0 or (>= 500 and not 501) && Remaining() > OutagePause)
+            {
+                await BlockingCalls.DelayAsync(OutagePause, cancellationToken).ConfigureAwait(false);
+            }
         }
+
+        TimeSpan Remaining() => new(Math.Max(0, (limit - Stopwatch.GetElapsedTime(start)).Ticks));
     }
 
     /// <inheritdoc/>

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftQueue.Client;
 
 namespace RaftQueue.Outbox;
 

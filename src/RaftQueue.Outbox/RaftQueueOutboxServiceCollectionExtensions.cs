@@ -91,6 +91,8 @@ public static class RaftQueueOutboxServiceCollectionExtensions
         {
             if (key.OptionsIn(provider) is not { DisableRelay: false, Schema: var schema } || DesignTime.IsActive)
                 return new DisabledRelay();
+            if (database is null)
+                RejectScopedDataSource(services);
             ILogger logger = provider.GetRequiredService<ILoggerFactory>().CreateLogger("RaftQueue.Outbox");
             DbDataSource source = provider.GetRequiredKeyedService<OutboxHealthCheck>(key).Database;
             provider.GetRequiredService<RelayedDatabases>().Claim(source, schema, clientName);
@@ -100,6 +102,19 @@ public static class RaftQueueOutboxServiceCollectionExtensions
                 logger
             );
         });
+    }
+
+    private static void RejectScopedDataSource(IServiceCollection services)
+    {
+        ServiceDescriptor? source = services.LastOrDefault(each =>
+            each.ServiceType == typeof(DbDataSource) && !each.IsKeyedService
+        );
+        if (source?.Lifetime != ServiceLifetime.Scoped)
+            return;
+        throw new InvalidOperationException(
+            "The DbDataSource is scoped, but the outbox's relay has no scope, and reads only one database. Call "
+                + "AddRaftQueueOutbox once for each database, and pass its data source."
+        );
     }
 
     private static OutboxOptions Read(IServiceProvider services, string? clientName, Action<OutboxOptions>? configure)

@@ -41,6 +41,18 @@ public sealed class RegistrationTests
         Assert.Equal([HealthStatus.Unhealthy, HealthStatus.Unhealthy], report.Entries.Values.Select(entry => entry.Status));
     }
 
+    /// <summary>With a database for each tenant, the relay would leave the jobs of all but one in their tables.</summary>
+    [Fact]
+    public void TheRelayRejectsAScopedDataSource()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
+        builder.Services.AddRaftQueue("http://127.0.0.1:1").AddRaftQueueOutbox();
+        builder.Services.AddScoped<DbDataSource>(_ => new Database(Shop));
+        using IHost host = builder.Build();
+        var error = Assert.Throws<InvalidOperationException>(host.Services.GetServices<IHostedService>);
+        Assert.Contains("DbDataSource is scoped", error.Message, StringComparison.Ordinal);
+    }
+
     /// <summary>The client's <see cref="JobOutbox"/> could write to only one of them.</summary>
     [Fact]
     public void OneClientCannotHaveTwoSchemas() =>

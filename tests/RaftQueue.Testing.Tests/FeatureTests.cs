@@ -7,6 +7,28 @@ namespace RaftQueue.Testing.Tests;
 /// <summary>Checks that the cluster's features work in an application's tests.</summary>
 public sealed class FeatureTests : QueueFixture
 {
+    [Fact]
+    public async Task ANegativeDelayMeansNow()
+    {
+        EnqueuedJob late = await Client.EnqueueAsync("work", 1, new() { Delay = TimeSpan.FromHours(-1) });
+        await Client.ChangeAsync(late.Id, new() { Delay = TimeSpan.FromHours(-1) });
+        await Assert.ThrowsAsync<RaftQueueException>(() =>
+            Client.EnqueueAsync("work", 2, new() { Delay = Timeout.InfiniteTimeSpan })
+        );
+        Assert.Equal([JobState.Ready], States);
+    }
+
+    [Theory]
+    [InlineData(1, "has succeeded")]
+    [InlineData(-1, "is dead")]
+    public async Task ALateCancellationNamesTheJobAndItsState(int payload, string state)
+    {
+        EnqueuedJob job = await Client.EnqueueAsync("work", payload, new() { MaxAttempts = 1 });
+        await Queue.RunDueJobsAsync();
+        var error = await Assert.ThrowsAsync<RaftQueueException>(() => Client.CancelAsync(job.Id));
+        Assert.Contains($"Job {job.Id} {state}", error.Message, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(LimitScope.Shard)]
     [InlineData(LimitScope.Cluster)]

@@ -34,7 +34,9 @@ import { decodePayload, encodeJob, encodeQuery, encodeSettings, requireFinite, s
 import { stuckJobsOf } from "./worker/stuck.js";
 import { Worker } from "./worker/worker.js";
 
-const POLL_MS = 20_000;
+/** Below the default timeouts of common proxies. */
+const POLL_MS = 10_000;
+const OUTAGE_PAUSE_MS = 250;
 const NOT_FOUND_CODES = ["job_not_found", "queue_not_found", "schedule_not_found"];
 const FINISHED_STATES = ["succeeded", "dead", "cancelled"];
 const DEATH_REASONS = ["expired", "attempts", "nacked", "external"];
@@ -165,7 +167,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
    * checked at run time.
    *
    * @throws `JobDeadError`, `JobCancelledError` or `WaitTimeoutError`; `RequestFailedError` if the job does not exist
-   * (`job_not_found`), the token may not read its result (`forbidden`), or the cluster is unavailable.
+   * (`job_not_found`), the token may not read its result (`forbidden`), or an outage lasts until the timeout.
    */
   async waitForResult<Result = unknown>(id: JobId<Result>, { timeoutMs = Infinity, signal }: WaitOptions = {}): Promise<Result> {
     const deadline = performance.now() + requireAtLeast("timeoutMs", timeoutMs, 0);
@@ -357,9 +359,15 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   async #pollUntilFinished(id: string, deadline: number, signal: AbortSignal): Promise<Job | undefined> {
     for (;;) {
       const waitMs = Math.max(0, Math.min(POLL_MS, Math.ceil(deadline - performance.now())));
-      const job = await this.#transport.send<Job>({ method: "GET", path: `${jobPath(id)}?waitMs=${waitMs}`, waitMs, signal });
-      if (FINISHED_STATES.includes(job.state)) return decodePayload(job);
-      if (performance.now() >= deadline) return undefined;
+      try {
+        const job = await this.#transport.send<Job>({ method: "GET", path: `${jobPath(id)}?waitMs=${waitMs}`, waitMs, signal });
+        if (FINISHED_STATES.includes(job.state)) return decodePayload(job);
+        if (performance.now() >= deadline) return undefined;
+      } catch (error) {
+        const isOutage = error instanceof RequestError && (!error.status || (error.status >= 500 && error.status !== 501));
+        if (!isOutage || performance.now() + OUTAGE_PAUSE_MS >= deadline) throw error;
+        await sleep(OUTAGE_PAUSE_MS, signal);
+      }
     }
   }
 

@@ -108,7 +108,11 @@ function createInstruments() {
       unit: "s",
       description: "Duration of job handlers.",
       // The default boundaries are meant for milliseconds.
-      advice: { explicitBucketBoundaries: [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10] },
+      advice: {
+        explicitBucketBoundaries: [
+          0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10, 30, 60, 120, 300, 600, 1800, 3600,
+        ],
+      },
     }),
   };
 }

@@ -6,6 +6,7 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 /** Checks a job's options and payload, and converts a binary payload to the form that the HTTP API expects. */
 export function encodeJob<T extends { payload?: unknown }>(job: T, check = copyValue): object {
   requireFinite({ ...job, payload: undefined });
+  if ("delayMs" in job && Number(job.delayMs) < 0) job = { ...job, delayMs: 0 };
   if (job.payload instanceof ArrayBuffer) throw new TypeError("A binary payload must be a Uint8Array, not an ArrayBuffer.");
   if (!(job.payload instanceof Uint8Array)) return { ...job, payload: check(job.payload, "payload") };
   let binary = "";

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text.Json;
 
@@ -116,6 +117,7 @@ internal sealed partial class ApiClient
         CancellationTokenSource timeout
     )
     {
+        using IDisposable? untraced = request.IsWorkerRequest && Activity.Current is null ? TracingScope.Suppress() : null;
         HttpResponseMessage reply = await _http
             .SendAsync(message, HttpCompletionOption.ResponseHeadersRead, timeout.Token)
             .ConfigureAwait(false);

@@ -16,6 +16,10 @@ internal sealed class MillisecondsConverter : JsonConverter<TimeSpan>
 
     public static long ToMilliseconds(TimeSpan value) => (long)Math.Ceiling(value.TotalMilliseconds);
 
+    /// <summary>Turns a delay that has already elapsed into zero. An infinite one is left for the server to reject.</summary>
+    public static TimeSpan? ClampDelay(TimeSpan? delay) =>
+        delay < TimeSpan.Zero && delay != Timeout.InfiniteTimeSpan ? TimeSpan.Zero : delay;
+
     public static TimeSpan FromMilliseconds(long milliseconds)
     {
         long limit = TimeSpan.MaxValue.Ticks / TimeSpan.TicksPerMillisecond;

@@ -29,7 +29,36 @@ internal static class Telemetry
     private static readonly Histogram<double> Handled = Meter.CreateHistogram<double>(
         "messaging.process.duration",
         "s",
-        "Duration of job handlers."
+        "Duration of job handlers.",
+        tags: null,
+        // The default boundaries are meant for milliseconds.
+        new()
+        {
+            HistogramBucketBoundaries =
+            [
+                0.005,
+                0.01,
+                0.025,
+                0.05,
+                0.075,
+                0.1,
+                0.25,
+                0.5,
+                0.75,
+                1,
+                2.5,
+                5,
+                7.5,
+                10,
+                30,
+                60,
+                120,
+                300,
+                600,
+                1800,
+                3600,
+            ],
+        }
     );
 
     /// <summary>Whether any listener receives the spans or metrics of enqueues.</summary>

@@ -24,7 +24,11 @@ public sealed record JobChange
     /// The time from the arrival of the request until the job is due. Cannot be combined with <see cref="RunAt"/>.
     /// </summary>
     [JsonPropertyName("delayMs")]
-    public TimeSpan? Delay { get; init; }
+    public TimeSpan? Delay
+    {
+        get;
+        init => field = MillisecondsConverter.ClampDelay(value);
+    }
 
     /// <summary>
     /// The time at which the job is due. A time in the past means now. Cannot be combined with <see cref="Delay"/>.

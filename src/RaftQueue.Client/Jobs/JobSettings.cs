@@ -14,10 +14,15 @@ public abstract record JobSettings
     public int? Priority { get; init; }
 
     /// <summary>
-    /// The time from the arrival of the request until the job is due. Cannot be combined with <see cref="NewJob.RunAt"/>.
+    /// The time from the arrival of the request until the job is due. A negative delay means now. Cannot be combined with
+    /// <see cref="NewJob.RunAt"/>.
     /// </summary>
     [JsonPropertyName("delayMs")]
-    public TimeSpan? Delay { get; init; }
+    public TimeSpan? Delay
+    {
+        get;
+        init => field = MillisecondsConverter.ClampDelay(value);
+    }
 
     /// <summary>The job's group. Jobs in the same group run one at a time, in the order in which they became due.</summary>
     public string? Group { get; init; }

@@ -7,7 +7,11 @@ public sealed record Nack(string Token, string? Error = null)
 {
     /// <summary>The exact delay before the retry, or null to use the job's backoff.</summary>
     [JsonPropertyName("delayMs")]
-    public TimeSpan? Delay { get; init; }
+    public TimeSpan? Delay
+    {
+        get;
+        init => field = MillisecondsConverter.ClampDelay(value);
+    }
 
     /// <summary>If true, the job fails permanently, even if attempts remain.</summary>
     public bool? Dead { get; init; }

@@ -7,7 +7,11 @@ public sealed record Release(string Token)
 {
     /// <summary>How long the job waits before it can be leased again, or null for no delay.</summary>
     [JsonPropertyName("delayMs")]
-    public TimeSpan? Delay { get; init; }
+    public TimeSpan? Delay
+    {
+        get;
+        init => field = MillisecondsConverter.ClampDelay(value);
+    }
 
     /// <summary>Why the job is released, which is shown as <see cref="Attempt.Reason"/>.</summary>
     public string? Reason { get; init; }

@@ -9,7 +9,11 @@ public sealed record Reschedule(string Token)
 {
     /// <summary>How long from now the next run is due.</summary>
     [JsonPropertyName("delayMs")]
-    public TimeSpan? Delay { get; init; }
+    public TimeSpan? Delay
+    {
+        get;
+        init => field = MillisecondsConverter.ClampDelay(value);
+    }
 
     /// <summary>When the next run is due.</summary>
     public DateTimeOffset? RunAt { get; init; }

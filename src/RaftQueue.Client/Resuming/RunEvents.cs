@@ -26,13 +26,14 @@ internal sealed class RunEvents(ResumableRun run)
             );
         }
 
+        timeout ??= options.ExpireAfter;
         NewJob job = options with
         {
             Queue = null,
             External = true,
             Parent = isShared ? null : run.Job.Id,
             ParentRevision = isShared ? null : run.Job.Revision,
-            ExpireAfter = timeout ?? options.ExpireAfter,
+            ExpireAfter = timeout == Timeout.InfiniteTimeSpan ? null : timeout,
             Keep = options.Keep ?? DefaultKeep,
             Unique = options.Unique ?? new UniqueOptions(DefaultKey(name)),
         };
@@ -40,7 +41,7 @@ internal sealed class RunEvents(ResumableRun run)
         Reserve(use);
         try
         {
-            return use.Id = await run.StepAsync(name, _ => EnqueueAsync(use, job), ClientJson.Default.String)
+            return use.Id = await run.StepAsync(name, _ => EnqueueAsync(use, job, timeout), ClientJson.Default.String)
                 .ConfigureAwait(false);
         }
         catch
@@ -77,8 +78,17 @@ internal sealed class RunEvents(ResumableRun run)
         }
     }
 
-    private async Task<string> EnqueueAsync(KeyUse use, NewJob job)
+    private async Task<string> EnqueueAsync(KeyUse use, NewJob job, TimeSpan? timeout)
     {
+        if (timeout is null)
+        {
+            run.Log.Warn(
+                "event_without_timeout",
+                $"creates the event \"{use.Name}\" without a timeout, so the wait may never end. Task.Delay and cancellation "
+                    + "tokens do not limit it. Pass a timeout, or Timeout.InfiniteTimeSpan if the event needs none of its own."
+            );
+        }
+
         EnqueuedJob enqueued;
         try
         {

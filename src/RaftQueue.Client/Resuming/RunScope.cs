@@ -31,6 +31,9 @@ internal sealed class RunScope(ResumableRun run, RunScope? parent, string? key)
     /// <summary>Whether the handler has acted on a sibling's error while this step was pending.</summary>
     public bool IsContinued { get; set; }
 
+    /// <summary>The steps that were running when this scope last received a final error. New steps wait for them.</summary>
+    public RunScope[] RunningAtFailure { get; set; } = [];
+
     public StepGate Gate => field ?? LazyInitializer.EnsureInitialized(ref field, () => new StepGate(run.Lock));
 
     /// <summary>Signaled with the handler's token, and at the timeout of this step or an enclosing one.</summary>

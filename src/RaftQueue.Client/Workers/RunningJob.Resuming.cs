@@ -163,7 +163,8 @@ public sealed partial class RunningJob
     /// </summary>
     /// <param name="name">The name of the step.</param>
     /// <param name="timeout">
-    /// How long after its creation the external job dies unless it is completed. If null, only its queue's default applies.
+    /// How long after its creation the external job dies unless it is completed. With <see cref="Timeout.InfiniteTimeSpan"/>,
+    /// only its queue's default applies. Null has the same effect, but logs a warning.
     /// </param>
     /// <param name="options">
     /// Settings such as a unique key, by which the sender can find the job. <see cref="EnqueueOptions.Queue"/> defaults to this

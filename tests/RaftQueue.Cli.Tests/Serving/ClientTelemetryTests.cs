@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Diagnostics.Metrics;
 using System.Net;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
@@ -8,6 +9,7 @@ using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Trace;
 using RaftQueue.Client;
+using RaftQueue.Client.Leases;
 
 namespace RaftQueue.Cli.Tests;
 
@@ -39,6 +41,27 @@ public sealed class ClientTelemetryTests
         Assert.Equal((hasSpans, hasMetrics), (spans.Has("send observed"), metrics.Has("messaging.client.sent.messages")));
     }
 
+    [Fact]
+    public async Task AcksStartNoTraceAndDurationsHaveBucketsUpToAnHour()
+    {
+        using TracerProvider traces = Sdk.CreateTracerProviderBuilder().AddSource(AcceptingServer.Source.Name).Build();
+        using var server = new AcceptingServer();
+        using var client = new RaftQueueClient(
+            new RaftQueueClientOptions { Servers = [new("http://a:1")], HttpMessageHandler = server }
+        );
+        await client.EnqueueAsync("traced", 1);
+        await client.Leases.AckAsync(new Ack("t"));
+
+        IReadOnlyList<double>? buckets = null;
+        using var meters = new MeterListener();
+        meters.InstrumentPublished = (instrument, _) =>
+            buckets ??= instrument is Histogram<double> { Name: "messaging.process.duration" } durations
+                ? durations.Advice?.HistogramBucketBoundaries
+                : null;
+        meters.Start();
+        Assert.Equal(("/v1/queues/traced/jobs", 3600), (string.Join(' ', server.TracedPaths), buckets?[^1]));
+    }
+
     private sealed class Names<T>(Func<T, string> nameOf) : BaseExporter<T>
         where T : class
     {
@@ -56,16 +79,23 @@ public sealed class ClientTelemetryTests
 
     private sealed class AcceptingServer : HttpMessageHandler
     {
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
-            Task.FromResult(
+        /// <summary>Represents the instrumentation of HttpClient.</summary>
+        public static ActivitySource Source { get; } = new(nameof(AcceptingServer));
+
+        public List<string> TracedPaths { get; } = [];
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            const string Body = """{"id":"a","queue":"observed","state":"ready","results":[{"token":"t","status":"ok"}]}""";
+            using Activity? span = Source.StartActivity();
+            if (span?.Recorded == true)
+                TracedPaths.Add(request.RequestUri!.AbsolutePath);
+            return Task.FromResult(
                 new HttpResponseMessage(HttpStatusCode.Created)
                 {
-                    Content = new StringContent(
-                        """{"id":"a","queue":"observed","state":"ready"}""",
-                        Encoding.UTF8,
-                        "application/json"
-                    ),
+                    Content = new StringContent(Body, Encoding.UTF8, "application/json"),
                 }
             );
+        }
     }
 }

@@ -12,10 +12,26 @@ public sealed partial class WaitForResultTests
         using var servers = new FakeServers(_ => Job($"'state':'{states.Dequeue()}','result':7"));
         using RaftQueueClient client = servers.Client();
         Assert.Equal(7, await client.WaitForResultAsync<int>("a", TimeSpan.FromDays(100)));
-        Assert.Equal(Enumerable.Repeat("/v1/jobs/a?waitMs=20000", 4), servers.Requests.Select(request => request.Path));
+        Assert.Equal(Enumerable.Repeat("/v1/jobs/a?waitMs=10000", 4), servers.Requests.Select(request => request.Path));
+    }
+
+    [Fact]
+    public async Task AWaitOutlastsAnOutageUntilItsOwnDeadline()
+    {
+        int failures = 4;
+        using var servers = new FakeServers(_ =>
+            failures-- > 0
+                ? FakeServers.Json(503, """{"code":"no_leader","retryAfterMs":60000}""")
+                : Job("'state':'succeeded','result':7")
+        );
+        using RaftQueueClient client = servers.Client(retryFor: TimeSpan.Zero);
+        Assert.Equal(7, await client.WaitForResultAsync<int>("a"));
+        failures = int.MaxValue;
+        await Assert.ThrowsAsync<RaftQueueException>(() => client.WaitForResultAsync<int>("a", TimeSpan.FromMilliseconds(50)));
     }
 
     [Theory]
+    [InlineData(@"'state':'dead','error':'Declined: No funds\r\n   at Shop.Pay()'", true, "is dead: Declined: No funds")]
     [InlineData("'state':'dead','reason':'attempts','error':'No funds'", true, "is dead: No funds")]
     [InlineData("'state':'dead','reason':'expired'", true, "is dead: expired")]
     [InlineData("'state':'cancelled','reason':'nacked','movedTo':{'queue':'d','id':'b'}", true, "is dead: nacked")]

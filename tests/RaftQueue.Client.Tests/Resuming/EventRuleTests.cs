@@ -6,6 +6,20 @@ public sealed class EventRuleTests : ResumingFixture
     private static readonly EnqueueOptions Order = new() { Unique = new UniqueOptions("order-1") };
 
     [Fact]
+    public async Task AnEventWithoutATimeoutCausesOneWarningUnlessThatIsExplicit()
+    {
+        await RunAsync(async () =>
+        {
+            await Context.CreateExternalAsync("forgotten", timeout: null);
+            await Context.CreateExternalAsync("limited", TimeSpan.FromDays(1));
+            await Context.CreateExternalAsync("unlimited", Timeout.InfiniteTimeSpan);
+            FailFirstRun();
+        });
+        AssertSucceeded();
+        Assert.Contains("\"forgotten\" without a timeout", Assert.Single(await WarningsAsync()), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task TheEventOfACancelledJobIsNotAdopted()
     {
         await RunAsync(() => ApproveAsync("a"));

@@ -104,13 +104,15 @@ public sealed class PendingStepTests : ResumingFixture
                 return FailLaterAsync(isPermanent ? declined : new IOException());
             });
             Task first = await Task.WhenAny(Step("a", declined), b);
-            if (compensates)
-                await Step("undo b");
+            Task undo = compensates ? Step("undo b") : Task.CompletedTask;
             _continued.TrySetResult();
+            await undo;
             await first;
         });
+        Assert.Equal(compensates ? "undo b" : "a", Ran[^1]);
+        Ran.Clear();
         await RetryAsync();
-        Assert.Equal(compensates ? ["b", "a", "undo b"] : ["b", "a", "b", "a"], Ran.Take(4));
+        Assert.Equal(compensates ? [] : ["b", "a"], Ran.Take(2));
     }
 
     [Fact]

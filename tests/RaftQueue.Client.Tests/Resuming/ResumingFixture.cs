@@ -58,6 +58,12 @@ public abstract class ResumingFixture(IJobMiddleware? middleware = null) : Queue
             await body(i.Value);
     }
 
+    protected async Task<string[]> WarningsAsync()
+    {
+        JobLog? log = await Client.Administration.GetJobLogsAsync(Parent.Id);
+        return [.. log!.Lines.Where(line => line.Level == "warning").Select(line => line.Message)];
+    }
+
     protected void FailFirstRun()
     {
         if (Runs == 1)

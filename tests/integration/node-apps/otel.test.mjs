@@ -107,6 +107,7 @@ test("a failed job has the spans and metrics of the .NET client", async (t) => {
     ["messaging.client.consumed.messages", 1, undefined],
     ["messaging.process.duration", 1, "_OTHER"],
   ]);
+  assert.equal(recorded.metrics[2].dataPoints[0].value.buckets.boundaries.at(-1), 3600);
 });
 
 test("child and follow-up jobs continue the trace, and a wait is not an error", async (t) => {

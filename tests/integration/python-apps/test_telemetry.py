@@ -171,6 +171,7 @@ def test_children_and_follow_ups_continue_the_trace_and_only_failures_are_errors
     assert telemetry.spans(SpanKind.PRODUCER) == []
     durations = telemetry.points("messaging.process.duration")
     assert {point.attributes.get("error.type"): point.count for point in durations} == {None: 3, "_OTHER": 1}
+    assert {(point.explicit_bounds[0], point.explicit_bounds[-1]) for point in durations} == {(0.005, 3600)}
 
 
 def test_sentry_gets_one_event_for_each_failure_with_only_its_own_breadcrumbs(queue):

@@ -17,6 +17,7 @@ from urllib.parse import urlsplit
 
 from ._connections import KEEP_ALIVE_SECONDS, NoResponseError, Request, is_readable, is_writable, new_connect_timeout
 from ._failover import CHECK_INTERVAL_SECONDS, GrowingTimeout, NodeWatch
+from ._process.interruptions import Interruption, escalate_interruption
 
 _T = TypeVar("_T")
 
@@ -45,7 +46,10 @@ class _WatchedSocket:
         while True:
             try:
                 return operation(*arguments)
-            except TimeoutError:
+            except Exception as error:
+                escalate_interruption(error)
+                if not isinstance(error, TimeoutError):
+                    raise
                 if time.monotonic() >= self.deadline or (self.watch and self.watch.should_leave()):
                     raise
 
@@ -106,6 +110,7 @@ class BlockingConnection:
         except BaseException as cause:
             self._http.close()  # After KeyboardInterrupt too, the next request must not receive this one's response.
             if isinstance(cause, OSError | http.client.HTTPException | ValueError):
+                escalate_interruption(cause)
                 raise NoResponseError.caused_by(cause, self._server, sent=sent) from cause
             raise
 
@@ -202,6 +207,7 @@ def _connect(host: str, port: int, timeout_seconds: float, watch: NodeWatch | No
                 on_failure.pop_all()
                 return watched
         except OSError as error:
+            escalate_interruption(error)
             failure = error
     raise failure
 
@@ -220,4 +226,8 @@ def run_blocking(call: Coroutine[Any, Any, _T]) -> _T:
     except StopIteration as returned:
         result: _T = returned.value
         return result
-    raise AssertionError("The call needs an event loop.")
+    except Interruption as interruption:
+        error = interruption.error
+    else:
+        raise AssertionError("The call needs an event loop.")
+    raise error

@@ -10,7 +10,7 @@ from typing import Any, Literal, TypeVar, Unpack, overload
 from urllib.parse import quote
 
 from ._batcher import Batcher
-from ._errors import AccessDeniedError, JobCancelledError, JobDeadError, ResultTimeoutError
+from ._errors import AccessDeniedError, JobCancelledError, JobDeadError, RequestFailedError, ResultTimeoutError
 from ._management.client import Management
 from ._management.events import AsyncEventTransport, EventTransport, JobEvent
 from ._middleware.enqueuing import sending
@@ -24,7 +24,8 @@ from ._transport import Cluster, Transport, new_key, path_of
 _T = TypeVar("_T")
 
 _FULL_QUEUE_WAIT_SECONDS = 10.0
-_RESULT_POLL_SECONDS = 20.0
+_RESULT_POLL_SECONDS = 10.0  # Below the default timeouts of common proxies.
+_OUTAGE_PAUSE_SECONDS = 0.25
 
 
 class Session:
@@ -216,6 +217,7 @@ class AsyncClient(Management):
             JobDeadError: The job failed permanently. It may have moved to a dead letter queue.
             JobCancelledError: The job was cancelled.
             ResultTimeoutError: The job had not finished when the timeout elapsed.
+            RequestFailedError: The request was rejected, or an outage lasted until the timeout.
         """
         if isinstance(job_id, EnqueuedTask):
             return job_id._parse_result(await self.wait_for_result(job_id.id, timeout))
@@ -225,7 +227,13 @@ class AsyncClient(Management):
         while True:
             wait_seconds = min(max(0, deadline - time.monotonic()), _RESULT_POLL_SECONDS)
             path = f"{path_of('jobs', job_id)}?waitMs={math.ceil(wait_seconds * 1000)}"
-            job = Job(**job_fields(await self._session().transport.request("GET", path, wait_seconds=wait_seconds)))
+            try:
+                job = Job(**job_fields(await self._session().transport.request("GET", path, wait_seconds=wait_seconds)))
+            except RequestFailedError as error:
+                if 0 < error.status < 500 or error.status == 501 or time.monotonic() + _OUTAGE_PAUSE_SECONDS >= deadline:
+                    raise
+                await self._pause(_OUTAGE_PAUSE_SECONDS)
+                continue
             if job.state in ("succeeded", "dead", "cancelled"):
                 return _result_of(job)
             if time.monotonic() >= deadline:

@@ -192,7 +192,7 @@ def strings(values: Sequence[str]) -> list[str]:
 JOB_FIELDS: dict[str, tuple[str, Callable[[Any], object] | None]] = {
     "type": ("type", None),
     "priority": ("priority", None),
-    "delay": ("delayMs", milliseconds),
+    "delay": ("delayMs", lambda delay: milliseconds(max(seconds(delay), 0))),
     "run_at": ("runAt", timestamp),
     "unique": ("unique", _unique),
     "group": ("group", None),

@@ -218,8 +218,9 @@ class RunningJob(Job, StepMethods):
         Args:
             queue: The default is this job's queue.
             shared: The event belongs to no job, and all jobs that pass the same `unique` key wait for it.
-            options: `expire_after` is the event's timeout, and defaults to that of the queue. `unique` lets the sender find
-                the job with `find_job`, and defaults to `ID:RUNS:NAME` of this job and step. `keep` defaults to 14 days.
+            options: `expire_after` is the event's timeout. With None, only that of the queue applies. Omitting it has the same
+                effect, but logs a warning. `unique` lets the sender find the job with `find_job`, and defaults to
+                `ID:RUNS:NAME` of this job and step. `keep` defaults to 14 days.
 
         Raises:
             PermanentError: The job is invalid, or its unique key belongs to an ordinary job, to another event of this job,

@@ -120,10 +120,20 @@ class SupervisorTests(CommandCase):
         await self.ends_with(0)
         self.assertEqual(2, len({api("GET", f"jobs/{job_id}")["result"] for job_id in ids}))
 
+    async def test_a_signal_that_a_launcher_repeats_counts_once(self):
+        [job_id] = await self.hold_jobs(1)
+        for pause_seconds in (0.03, 1):
+            self.process.terminate()
+            await asyncio.sleep(pause_seconds)
+        (self.directory / "finish").touch()
+        self.assertNotIn(b"Ending the grace period", await self.ends_with(0))
+        self.assertEqual("succeeded", (await self.client.get_job(job_id)).state)
+
     async def test_a_second_signal_ends_the_grace_period(self):
         [job_id] = await self.hold_jobs(1)
         self.process.terminate()
         await self.prints(b"Stopping the worker processes.")
+        await asyncio.sleep(0.6)
         self.process.terminate()
         await self.ends_with(0)
         job = await self.client.get_job(job_id)

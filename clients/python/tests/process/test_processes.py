@@ -185,5 +185,6 @@ class WorkerProcessTests(Case):
         process = await self.start_stubborn_jobs(3600)
         process.send_signal(signal.SIGINT)
         await asyncio.wait_for(process.stdout.readuntil(b"Stopping."), PATIENCE_SECONDS)
+        await asyncio.sleep(0.6)
         process.terminate()
         await self.assert_released(process)

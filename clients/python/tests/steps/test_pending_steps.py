@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+from unittest import mock
 
 from raftqueue import NewJob, PermanentError, Snooze, StepError
 from raftqueue.testing import FakeJob
@@ -80,6 +81,7 @@ class PendingStepTests(StepCase):
             await asyncio.gather(*(item(job, index) for index in range(200)))
         self.assertEqual({"steps", "order"}, set(job.stored_state))
 
+    @mock.patch("raftqueue._resuming.steps._MAX_WAIT_SECONDS", 0.1)
     async def test_a_retry_runs_a_failed_sibling_only_if_it_was_not_compensated(self):
         for error, compensates in [(PermanentError(), True), (OSError(), True), (OSError(), False)]:
 
@@ -118,3 +120,14 @@ class PendingStepTests(StepCase):
 
         for handler in (loop, lambda job: job.step_async("outer", loop, job)):
             self.assertEqual(2, await self.result(await self.begin(handler)))
+
+    async def test_an_event_without_a_timeout_causes_one_warning_unless_that_is_explicit(self):
+        def handle(job):
+            job.create_external("forgotten")
+            job.create_external("limited", expire_after=60)
+            job.create_external("unlimited", expire_after=None)
+            job.sleep("pause", 0.001)
+
+        await self.result(job_id := await self.begin(handle))
+        [warning] = [line.message for line in (await self.client.get_job_log(job_id)).lines if line.level == "warning"]
+        self.assertIn("'forgotten' has no timeout", warning)

@@ -107,7 +107,10 @@ export interface ExternalOptions extends Pick<JobOptions, "contentType" | "tags"
   queue?: string;
   type?: string;
   payload?: unknown;
-  /** How long after its creation the job dies if it has not been completed. Default: its queue's `expireAfterMs`, if any. */
+  /**
+   * How long after its creation the job dies if it has not been completed. With `Infinity`, only its queue's `expireAfterMs`
+   * applies. Omitting this option has the same effect, but logs a warning.
+   */
   timeoutMs?: number;
   /** The key by which the event's sender finds the job with `findJob`. Default: `ID:RUNS:NAME` of this job and step. */
   uniqueKey?: string;

@@ -29,3 +29,7 @@ export async function timelineOf(id) {
   const lines = (await client.getJobLogs(id)).logs.filter(({ level }) => level === "step");
   return lines.map(({ message }) => message.split("\n")[0].replace(/after \d+ ms/, "after N ms"));
 }
+
+export async function warningsOf(id) {
+  return (await client.getJobLogs(id)).logs.filter(({ level }) => level === "warning").map(({ message }) => message);
+}

@@ -5,7 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { PermanentError } from "raftqueue";
 import { testJob } from "raftqueue/testing";
 import { gate } from "../support.mjs";
-import { failing, runToEnd } from "./effects.mjs";
+import { failing, runToEnd, warningsOf } from "./effects.mjs";
 
 describe("a pending step", { concurrency: true }, () => {
   test("that always fails uses its attempts before a sleep or a wait for children", async (t) => {
@@ -81,4 +81,16 @@ describe("a pending step", { concurrency: true }, () => {
     });
     assert.deepEqual([result, effects, attempt], [["outer", "TimeoutError"], [], 1]);
   });
+});
+
+test("an event without a timeout causes one warning, unless that is explicit", async (t) => {
+  const { id, state } = await runToEnd(t, async ({ createExternal, sleep }) => {
+    await createExternal("forgotten");
+    await createExternal("limited", { timeoutMs: 60_000 });
+    await createExternal("unlimited", { timeoutMs: Infinity });
+    await sleep("s", 1);
+  });
+  const warnings = await warningsOf(id);
+  assert.deepEqual([state, warnings.length], ["succeeded", 1]);
+  assert.match(warnings[0], /"forgotten" has no timeout/);
 });

@@ -27,9 +27,9 @@ describe("a race", { concurrency: true }, () => {
     await runToEnd(t, async ({ step, sleep }) => {
       const won = gate();
       const branch = async () => {
-        await Promise.allSettled([step("a1"), step("a2", failing(new PermanentError()))]);
+        await Promise.all([step("a1"), step("a2")]);
         for (let i = 0; i < 100; i++) await null;
-        return step("a3");
+        return step("a3", failing(new PermanentError())).catch((error) => error.step);
       };
       winners.push(await Promise.race([step("b", () => won.opened), branch()]).finally(won.open));
       await sleep("s", 1);

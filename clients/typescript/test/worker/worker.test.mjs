@@ -118,7 +118,7 @@ describe("handlers", { concurrency: true }, () => {
       priority: (job) => job.followUp(queue, { priority: 99 }),
       missing: (job) => job.followUp(queue, { dependsOn: ["none"] }),
       forbidden: (job) => job.followUp("elsewhere", {}),
-      reschedule: (job) => job.reschedule({ delayMs: -1 }),
+      reschedule: (job) => job.reschedule({ delayMs: "soon" }),
     };
     const reasons = [
       /result/,

@@ -6,7 +6,10 @@ namespace RaftQueue.Client;
 /// <summary>One call of a step, which replays its stored outcome, or runs the body and stores the outcome.</summary>
 internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions options, JsonTypeInfo<T>? type)
 {
+    private const int MaxWaitSeconds = 60;
+
     private readonly RunScope _step = new(run, run.Scope, Keys.Step(name));
+    private RunScope[] _predecessors = [];
     private bool _hadProgressed;
     private CancellationToken _heldUntil;
     private long _durationMs;
@@ -77,6 +80,7 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
     {
         run.ThrowIfEnding();
         _hadProgressed = run.HasProgressed;
+        _predecessors = Array.FindAll(Caller.RunningAtFailure, Caller.PendingSteps.Contains);
         ResumeDocument marked = run.Failures.MarkContinued(run.Document);
         if (!ReferenceEquals(marked, run.Document))
             run.RecordBranch(marked, $"The call of {_step}");
@@ -112,6 +116,8 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
         run.Scope = _step;
         if (Caller.Gate.HasReplays)
             await Caller.Gate.NextTurn();
+        if (_predecessors is not [])
+            await WaitForPredecessorsAsync().ConfigureAwait(false);
         await run.StoreBranchAsync().ConfigureAwait(false);
         ThrowIfInterrupted();
         Exception? error = await RunBodyAsync(body).ConfigureAwait(false);
@@ -139,6 +145,24 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
         // The responses may arrive in another order than that of the ranks.
         if (previous is not null)
             await previous.Ended.Task.ConfigureAwait(false);
+    }
+
+    /// <summary>Keeps a refund from overtaking its charge. The wait is bounded, because the charge may await this step.</summary>
+    private async Task WaitForPredecessorsAsync()
+    {
+        Task ended = Task.WhenAll(_predecessors.Select(each => each.Ended.Task));
+        await ended
+            .WaitAsync(TimeSpan.FromSeconds(MaxWaitSeconds), Caller.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // A predecessor that has failed the attempt runs again, so this step must wait in the next run.
+        run.ThrowIfEnding();
+        ThrowIfInterrupted();
+        if (Array.Find(_predecessors, each => !each.Ended.Task.IsCompleted) is { } running)
+            run.Log.Warn(
+                "step_overlaps",
+                $"starts {_step} after waiting {MaxWaitSeconds} s for {running}, which is still running."
+            );
     }
 
     /// <summary>Returns the step's error, or null if it has a result. Throws whatever is not the step's own error.</summary>

@@ -35,6 +35,7 @@ internal sealed class StepFailures(ResumableRun run)
             _overtaken.Add(sibling);
         }
 
+        step.Parent.RunningAtFailure = [.. step.Parent.PendingSteps.Where(each => each != step && !each.IsReplayed)];
         string name = Keys.NameOf(step.Key!);
         _delivered.Add(name);
         _receipts[name] = (step.Parent, run.Document.After.GetOrDefault(step.Key!));

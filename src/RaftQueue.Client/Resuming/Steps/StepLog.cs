@@ -24,8 +24,14 @@ internal sealed class StepLog(RunningJob running)
         string text =
             $"succeeded without replaying these stored steps: {string.Join(", ", names.Select(ChildDigest.Quote))}. Unless its "
             + "code has changed, it took another branch than an earlier run. Decide branches and races inside a step.";
+        Warn("step_not_replayed", text);
+    }
+
+    /// <summary>Writes to both the job's and the worker's log. The text continues a sentence about the handler.</summary>
+    public void Warn(string code, string text)
+    {
         running.Log($"The handler {text}", "warning");
-        running.Owner!.Report("step_not_replayed", text);
+        running.Owner!.Report(code, text);
     }
 
     public Task WatchAsync(RunScope step, TimeSpan? timeout, Task ended) =>

@@ -13,21 +13,38 @@ from .outgoing_job import OutgoingJob
 def enqueuing(
     middleware: Sequence[Middleware], queue: str, jobs: Sequence[Json], *, deferred: bool = False
 ) -> Iterator[list[OutgoingJob]]:
-    """Enters the middleware, and replaces the headers of `jobs` with those that it has chosen."""
-    outgoing = [OutgoingJob(job.get("type"), dict(job.get("headers", ())), deferred) for job in jobs]
+    """Enters the middleware, and applies its changes to `jobs`."""
+    outgoing = [
+        OutgoingJob(
+            job.get("type"),
+            dict(job.get("headers", ())),
+            deferred,
+            unique_key=job.get("unique", {}).get("key"),
+            group=job.get("group"),
+        )
+        for job in jobs
+    ]
     with ExitStack() as stack:
         for each in middleware:
             stack.enter_context(each.enqueue(queue, outgoing))
         for job, changed in zip(jobs, outgoing, strict=True):
             if changed.headers or "headers" in job:
                 job["headers"] = dict(changed.headers)
+            if changed.unique_key is None:
+                job.pop("unique", None)
+            else:
+                job["unique"] = job.get("unique", {}) | {"key": changed.unique_key}
+            if changed.group is None:
+                job.pop("group", None)
+            else:
+                job["group"] = changed.group
         yield outgoing
         return
     raise RuntimeError("A middleware suppressed the exception of an enqueue, so the call has no result.")
 
 
 def defer(middleware: Sequence[Middleware], queue: str, job: Json) -> None:
-    """Lets the middleware change the headers of a job that is enqueued later."""
+    """Lets the middleware change a job that is enqueued later."""
     with enqueuing(middleware, queue, [job], deferred=True):
         pass
 

@@ -20,7 +20,7 @@ class Middleware:
     def enqueue(self, queue: str, jobs: Sequence[OutgoingJob]) -> AbstractContextManager[object]:
         """Returns a context manager that the caller's thread or task enters around one enqueue call.
 
-        It can change the jobs' headers on entry, and sees the call's exception, which it must not suppress. A worker's
+        It can change the jobs on entry, and sees the call's exception, which it must not suppress. A worker's
         middleware is called for the jobs that its handlers create with the methods of `RunningJob`.
         """
         return nullcontext()

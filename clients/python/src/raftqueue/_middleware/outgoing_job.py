@@ -13,9 +13,13 @@ class OutgoingJob:
             same headers, except for `traceparent` and `tracestate`.
         deferred: Whether the job is only recorded now and is enqueued later, as a follow-up or child job is.
         id: The job's id, once the cluster has stored the job. It stays None if the job is deferred.
+        unique_key: The unique key with which the job is sent, or None.
+        group: The group with which the job is sent, or None.
     """
 
     type: str | None
     headers: dict[str, str]
     deferred: bool = False
     id: str | None = None
+    unique_key: str | None = None
+    group: str | None = None

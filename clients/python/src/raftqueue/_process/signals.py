@@ -1,11 +1,16 @@
 """Stops a worker on SIGTERM and SIGINT, without affecting the processes that its handlers fork."""
 
 import asyncio
+import math
 import os
 import signal
 import threading
+import time
 from collections.abc import Callable, Iterable
 from typing import Any
+
+# A signal to the process group arrives twice if a launcher such as `uv run` also forwards it.
+_DUPLICATE_WITHIN_SECONDS = 0.5
 
 _previous_handlers: dict[int, Any] = {}
 _masks_during_fork: dict[int, Iterable[int]] = {}
@@ -15,12 +20,20 @@ def handle_signals(loop: asyncio.AbstractEventLoop, callback: Callable[[], None]
     """Installs the handlers if this is the main thread."""
     if threading.current_thread() is not threading.main_thread():
         return
+    received_at = -math.inf
+
+    def on_signal() -> None:
+        nonlocal received_at
+        if time.monotonic() - received_at >= _DUPLICATE_WITHIN_SECONDS:
+            received_at = time.monotonic()
+            callback()
+
     for number in (signal.SIGTERM, signal.SIGINT):
         _previous_handlers[number] = signal.getsignal(number) or signal.SIG_DFL
         try:
-            loop.add_signal_handler(number, callback)
+            loop.add_signal_handler(number, on_signal)
         except NotImplementedError:  # Windows
-            signal.signal(number, lambda *_: loop.call_soon_threadsafe(callback))
+            signal.signal(number, lambda *_: loop.call_soon_threadsafe(on_signal))
 
 
 def restore_signals() -> None:

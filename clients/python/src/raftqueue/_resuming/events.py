@@ -25,6 +25,7 @@ class Event:
     name: str
     queue: str
     job: Json
+    has_explicit_timeout: bool
     id: str = ""
 
 
@@ -42,7 +43,8 @@ class Events:
         with self._control.transaction():
             if self._control.error is not None:
                 self._control.raise_if_ended()
-            event = Event(name, parent.queue if queue is None else queue, _external_job(parent, name, payload, shared, options))
+            job = _external_job(parent, name, payload, shared, options)
+            event = Event(name, parent.queue if queue is None else queue, job, has_explicit_timeout="expire_after" in options)
             key = event.queue, event.job["unique"]["key"]
             if (earlier := self._by_key.get(key)) and earlier.name != name and earlier.id not in self._expired_ids:
                 raise StateError(
@@ -59,6 +61,11 @@ class Events:
     async def enqueue(self, event: Event) -> str:
         """Returns the external job's id. It must run on the worker's event loop."""
         control = self._control
+        if not event.has_explicit_timeout:
+            control.warn_in_both_logs(
+                f"The event {event.name!r} has no timeout, so the wait may never end. asyncio.wait_for and other timers do not "
+                "limit it. Pass expire_after, which can be None if the event needs no timeout of its own."
+            )
         try:
             enqueued = await control.run.enqueue(event.queue, encode(event.job))
         except RaftQueueError as error:

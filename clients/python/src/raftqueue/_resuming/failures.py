@@ -58,6 +58,7 @@ class Failures:
         name, enclosing = call.key.name, set(call.scope.lineage())
         self._pending_at[name] = {key.name for key, other in self._control.calls.items() if other.body not in enclosing}
         self._delivered[name] = call.scope
+        call.scope.running_at_failure = [other for other in call.scope.calls.values() if not other.is_replayed]
         return StepError(name, record["type"], record["message"], record.get("details"))
 
     def continued_state(self) -> State:

@@ -69,8 +69,7 @@ class ResumableRun(RunControl):
                 f"The handler succeeded without replaying these stored steps: {names}. Unless its code has changed, "
                 "it took another branch than an earlier run. Decide branches and races inside a step."
             )
-            self.run.log_step(text, "warning")
-            self.warn(text)
+            self.warn_in_both_logs(text)
 
     def waiting_release(self) -> Json | None:
         try:

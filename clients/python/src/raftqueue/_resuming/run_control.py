@@ -143,6 +143,10 @@ class RunControl:
     def log(self, key: Key, text: str) -> None:
         self.run.log_step(f"{key.kind.capitalize()} {key.quoted} {text}")
 
+    def warn_in_both_logs(self, text: str) -> None:
+        self.run.log_step(text, "warning")
+        self.warn(text)
+
     def warn(self, text: str) -> None:
         """Writes only to the worker's log."""
         contextvars.Context().run(logger.warning, "Job %s in queue %s: %s", self.run.job.id, self.run.job.queue, text)

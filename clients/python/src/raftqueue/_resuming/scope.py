@@ -47,6 +47,7 @@ class Scope:
         clock: Orders the events of this scope.
         keys: The keys that were used here and that no cursor contains yet, each with its tick.
         calls: The steps that were called here and have not returned.
+        running_at_failure: The steps that were running when this scope last received a final error.
         cancelled: A step or wait that was cancelled here in a way that a later run might not repeat.
         is_interrupted: Whether the error that ends the run was raised here, so that the code may have skipped work.
         is_abandoned: Whether the step with this body was cancelled.
@@ -60,6 +61,7 @@ class Scope:
     step_count: int = 0
     keys: dict[Key, int] = field(default_factory=dict)
     calls: dict[Key, "Call"] = field(default_factory=dict)
+    running_at_failure: list["Call"] = field(default_factory=list)
     unstarted: UnstartedCalls = field(default_factory=UnstartedCalls)
     cursors: dict[Key, Iteration] = field(default_factory=dict)
     cancelled: Key | None = None
@@ -136,6 +138,7 @@ class Call:
         has_overlapped: Whether a call that neither encloses this one nor is inside it was pending at the same time.
         is_overtaken: Whether the outcome of another step of `scope` was delivered since the call.
         is_shielded: Whether the run's end is unwinding the handler, so that cancelling the caller does not cancel the body.
+        predecessors: The steps that must end before the body starts, so that a refund cannot overtake its charge.
         rank: The position of the outcome among those of overlapping steps, or 0.
         waiter: What the caller awaits while `task` runs the body.
     """
@@ -157,6 +160,7 @@ class Call:
     is_overtaken: bool = False
     is_shielded: bool = False
     started_at: float = 0
+    predecessors: list["Call"] = field(default_factory=list)
     rank: int = 0
     value: object = None
     failure: Json | None = None

@@ -47,6 +47,11 @@ class StepCalls:
                 control.suspend_if_stopping()
                 self._failures.mark_continued(key)
                 call.follows_progress = state.has_progressed
+                call.predecessors = [  # A blocking step cannot wait for a task of its own thread.
+                    other
+                    for other in scope.running_at_failure
+                    if not other.ended.done() and (is_async or other.thread_id != call.thread_id)
+                ]
                 if is_detached:
                     record_holds(control, call)
             enclosing = set(scope.lineage())

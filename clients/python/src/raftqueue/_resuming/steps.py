@@ -1,6 +1,7 @@
 """Runs the bodies of steps, in the caller's thread or in tasks."""
 
 import asyncio
+import concurrent.futures
 import math
 from collections.abc import Callable
 from typing import Any
@@ -14,6 +15,9 @@ from .step_calls import StepCalls
 from .step_options import StepPolicy
 from .step_result import StepResult
 from .thread_calls import track_thread_calls
+
+# The wait for predecessors is bounded, because one of them may await the new step.
+_MAX_WAIT_SECONDS = 60
 
 
 class Steps:
@@ -92,6 +96,9 @@ class Steps:
     def _run_body(self, call: Call, function: Callable[[], Any]) -> None:
         control = self._control
         with control.inside(call.body):
+            if call.predecessors:
+                concurrent.futures.wait([other.ended for other in call.predecessors], _MAX_WAIT_SECONDS)
+                self._end_wait(call)
             if self._stored_sequence < control.decided_sequence:
                 control.call(self._store(is_before_step=True))
             with control.running(call):
@@ -106,6 +113,9 @@ class Steps:
         control = self._control
         with control.inside(call.body):
             await self.after_replays(is_body=True)
+            if call.predecessors:
+                await asyncio.wait([asyncio.wrap_future(other.ended) for other in call.predecessors], timeout=_MAX_WAIT_SECONDS)
+                self._end_wait(call)
             if self._stored_sequence < control.decided_sequence:
                 await control.call_async(self._store(is_before_step=True))
             with control.running(call), track_thread_calls(is_enabled=call.policy.timeout_seconds is not None) as thread_calls:
@@ -127,6 +137,17 @@ class Steps:
                     self._calls.fail_attempt(call, error)
             self._gate().reserve(call)
             await control.call_async(self._store())
+
+    def _end_wait(self, call: Call) -> None:
+        control = self._control
+        with control.lock:
+            control.raise_if_ended()  # A predecessor that has failed the attempt runs again, so the step waits in the next run.
+            control.suspend_if_stopping()
+        if running := next((other.key for other in call.predecessors if not other.ended.done()), None):
+            control.warn_in_both_logs(
+                f"The step {call.key.quoted} starts after waiting {_MAX_WAIT_SECONDS} s for the step {running.quoted}, "
+                "which is still running."
+            )
 
     async def _let_tasks_start(self, call: Call) -> None:
         """Lets the tasks that a body has just created call their steps, which a replay of its outcome would skip."""

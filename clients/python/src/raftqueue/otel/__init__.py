@@ -1,9 +1,11 @@
 """Spans and metrics that follow the OpenTelemetry messaging conventions. Needs the package `opentelemetry-api`."""
 
 import asyncio
+import inspect
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from typing import Any
 
 from opentelemetry import metrics, trace
 from opentelemetry.context import Context
@@ -14,6 +16,7 @@ from .. import JobSuspended, Middleware, OutgoingJob, RunningJob
 __all__ = ["OpenTelemetryMiddleware"]
 
 _SCOPE = "raftqueue"
+_BUCKETS_SECONDS = (0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10, 30, 60, 120, 300, 600, 1800, 3600)
 _PROPAGATOR = TraceContextTextMapPropagator()
 
 
@@ -30,7 +33,10 @@ class OpenTelemetryMiddleware(Middleware):
         meter = metrics.get_meter(_SCOPE, meter_provider=meter_provider)
         self._sent = meter.create_counter("messaging.client.sent.messages", "{message}", "Jobs enqueued.")
         self._consumed = meter.create_counter("messaging.client.consumed.messages", "{message}", "Jobs leased and started.")
-        self._durations = meter.create_histogram("messaging.process.duration", "s", "Duration of job handlers.")
+        advice: dict[str, Any] = {"explicit_bucket_boundaries_advisory": _BUCKETS_SECONDS}  # The default suits milliseconds.
+        if advice.keys().isdisjoint(inspect.signature(meter.create_histogram).parameters):  # An old version of the API
+            advice = {}
+        self._durations = meter.create_histogram("messaging.process.duration", "s", "Duration of job handlers.", **advice)
 
     @contextmanager
     def enqueue(self, queue: str, jobs: Sequence[OutgoingJob]) -> Iterator[None]:

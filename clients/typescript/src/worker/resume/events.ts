@@ -45,7 +45,13 @@ export class Events {
     }
     const enqueue = async () => {
       const owner = shared ? {} : { parent: inputs.job.id, parentRevision: inputs.job.revision };
-      const job = { expireAfterMs: timeoutMs, keepMs, ...content, external: true, ...owner };
+      const job = { expireAfterMs: timeoutMs === Infinity ? undefined : timeoutMs, keepMs, ...content, external: true, ...owner };
+      if (timeoutMs === undefined && job.expireAfterMs === undefined) {
+        this.#run.warn(
+          `The event ${JSON.stringify(name)} has no timeout, so the wait may never end. Promise.race and timers do not limit ` +
+            "it. Pass timeoutMs, which can be Infinity if the event needs no timeout of its own.",
+        );
+      }
       return this.#enqueue(name, queue, { ...job, unique: { ...unique, key: key ?? (await defaultKey(inputs.job, name)) } });
     };
     return (event.id = (await runStep(this.#run, name, enqueue)) as string);

@@ -82,8 +82,7 @@ export class ResumableRun {
     const text =
       `The handler succeeded without replaying these stored steps: ${names}. ` +
       "Unless its code has changed, it took another branch than an earlier run. Decide branches and races inside a step.";
-    this.#inputs.keeper.logs?.add(text, "warning");
-    this.#inputs.warn?.(text);
+    this.#parts!.run.warn(text);
   }
 
   requireNoStoredSteps(): void {

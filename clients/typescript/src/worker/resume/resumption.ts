@@ -131,6 +131,12 @@ export class Resumption {
     this.inputs.keeper.logs?.add(`${subject} ${event}`, "step");
   }
 
+  /** Writes to both the job's and the worker's log. */
+  warn(text: string): void {
+    this.inputs.keeper.logs?.add(text, "warning");
+    this.inputs.warn?.(text);
+  }
+
   /** Like `change`, but no step starts until the changes are stored. */
   recordBranch(action: () => void): void {
     this.ending.orFail(() => this.writer.recordBranch(action));

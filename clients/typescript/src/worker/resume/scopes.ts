@@ -27,6 +27,8 @@ export class Scope {
   /** Whether the handler has acted on another step's error while this step was pending. */
   isContinued = false;
   isReplay = false;
+  /** The steps that were running when this code last received a final error. Its new steps wait for them. */
+  runningAtFailure: Scope[] = [];
   readonly calledAtMs = performance.now();
   /** This step's position among the `stepCalls` of its parent. */
   callNumber = 0;

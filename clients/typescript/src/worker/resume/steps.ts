@@ -10,6 +10,7 @@ import { isDeclaredFinal, isPermanent, recordOf } from "./step-errors.js";
 import { tolerateUnhandled } from "./unhandled.js";
 
 const MAX_STACK_LENGTH = 2_000;
+const MAX_WAIT_SECONDS = 60;
 
 export type StepAction = (context: StepContext) => unknown;
 
@@ -68,7 +69,10 @@ class StepAttempt {
 
   async run(action: StepAction): Promise<void> {
     const { gate, writer, ending, inputs } = this.#run;
+    const { running, runningAtFailure } = this.#scope.parent!;
+    const predecessors = runningAtFailure.filter((step) => running.has(step) && !this.#run.scopes.enclosing.includes(step));
     if (gate.mayReplay) await gate.afterReplays();
+    if (predecessors.length > 0) await this.#waitFor(predecessors);
     if (writer.hasUnsavedBranch) await writer.save();
     if (inputs.signal.aborted || ending.stopsCalledSteps) ending.throwIfEnding();
     this.#throwIfEnclosingTimedOut();
@@ -84,6 +88,25 @@ class StepAttempt {
       await writer.save();
     }
     if (inputs.keeper.isLost || ending.stopsCalledSteps) ending.throwIfEnding();
+  }
+
+  /** Keeps a refund from overtaking its charge. The wait is bounded, because the charge may await this step. */
+  async #waitFor(predecessors: Scope[]): Promise<void> {
+    const parent = this.#scope.parent!;
+    const overdue = deferred();
+    const cleanups = [
+      after(MAX_WAIT_SECONDS * 1000, overdue.resolve),
+      onAbort(parent.signal ?? this.#run.inputs.signal, overdue.resolve),
+    ];
+    await Promise.race([Promise.all(predecessors.map((step) => step.closed.promise)), overdue.promise]);
+    for (const cleanup of cleanups) cleanup();
+    // A predecessor that has failed the attempt runs again, so this step must wait in the next run.
+    this.#run.ending.throwIfEnding();
+    this.#throwIfEnclosingTimedOut();
+    const running = predecessors.find((step) => parent.running.has(step));
+    if (!running) return;
+    const wait = `${MAX_WAIT_SECONDS} s for the ${describeKey(running.key!)}`;
+    this.#run.warn(`The ${describeKey(this.#key)} starts after waiting ${wait}, which is still running.`);
   }
 
   /** Throws if the body was interrupted, which is not an error of the step. */

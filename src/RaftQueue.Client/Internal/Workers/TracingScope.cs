@@ -1,8 +1,8 @@
-namespace RaftQueue.Outbox;
+namespace RaftQueue.Client;
 
 /// <summary>
-/// Keeps polling out of the application's traces, where every statement would be a root span. An unsampled parent span would not
-/// work with every sampler, and would become the parent of the jobs that have no trace of their own.
+/// Keeps background work out of the application's traces, where every call would be a root span. An unsampled parent span would
+/// not work with every sampler, and would become the parent of the jobs that have no trace of their own.
 /// </summary>
 internal static class TracingScope
 {

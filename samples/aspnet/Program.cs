@@ -40,7 +40,8 @@ app.MapGet("/exports/{id}", async (string id, IRaftQueueClient queue) => await q
                 State = (job.HasFailed ? JobState.Dead : job.State).ToString(),
                 Progress = job.Progress?.To<int>(),
                 Result = job.Result?.To<ExportResult>(),
-                job.Error,
+                // The job's own error has a stack trace, which is for the dashboard and not for callers.
+                Error = job.HasFailed ? "The export failed." : null,
             }
         )
         : Results.NotFound());

@@ -9,6 +9,6 @@
 #
 # You can kill the workers at any time. The next step is enqueued exactly once, if and only if this step completes.
 order="$(cat)"
-# Do the real work here. It may run more than once, so pass RAFTQUEUE_JOB_ID to other services as an idempotency key.
+# Do the real work here. It may run more than once, so put a UUID in the payload, and pass it on as an idempotency key.
 echo "$RAFTQUEUE_QUEUE: $order"
 echo "{\"queue\":\"$1\",\"payload\":$order}" >"$RAFTQUEUE_THEN"

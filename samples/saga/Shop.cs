@@ -6,7 +6,8 @@ namespace Saga;
 public sealed class UndeliverableException(string address) : PermanentFailureException($"No carrier delivers to {address}.");
 
 /// <summary>
-/// Simulates a warehouse, a bank and a carrier. A step can run twice, so real calls pass the order's id as an idempotency key.
+/// Simulates a warehouse, a bank and a carrier. A step can run twice, so real calls pass an idempotency key: a UUID that
+/// the producer adds to the payload for each attempt to pay.
 /// </summary>
 public sealed class Shop
 {

@@ -27,15 +27,14 @@ public sealed class GuideTests
         }
 
         class FakeTimeProvider : TimeProvider { public void Advance(TimeSpan delta) { } }
-        public class Tenant { public string? Name { get; set; } }
 
-        public record Payment(int Order, decimal Amount) { public int Id => Order; public int Customer => Order; }
+        public record Payment(int Order, decimal Amount, string PaymentId) { public int Id => Order; public int Customer => Order; }
         public record Parcel(int Order); public record Receipt(int Customer);
         public record Scene(string File); public record Converted(string File);
         public record Film(string Name) { public Task JoinAsync(IReadOnlyList<Converted?> scenes, CancellationToken cancel) => Task.CompletedTask; }
         public interface IBank { Task<string> PayAsync(decimal amount, string idempotencyKey, CancellationToken cancel); }
         public class Order { public int Id; public long Fence; public string? Receipt; }
-        public class ShopContext { public IQueryable<Order> Orders => throw new NotSupportedException(); }
+        public class ShopContext : DbContext { public IQueryable<Order> Orders => throw new NotSupportedException(); }
         public class Setters<T> { public Setters<T> SetProperty<TValue>(Func<T, TValue> property, TValue value) => this; }
 
         // What the source generator adds to a serializer context.
@@ -70,7 +69,7 @@ public sealed class GuideTests
     private const string Parameters = """
         IHostApplicationBuilder builder, RaftQueueClient client, JobContext context, string id, string[] files, DbDataSource database,
         JobOutbox outbox, string connectionString, DbConnection connection, DbTransaction transaction, DbContext db, Order order,
-        RaftQueueAdministrationClient administration
+        RaftQueueAdministrationClient administration, string signupId
         """;
 
     [Theory]

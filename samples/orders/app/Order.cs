@@ -1,3 +1,4 @@
 namespace Orders;
 
-public sealed record Order(int Id, decimal Amount);
+/// <param name="PaymentId">Identifies one attempt to pay. The web application sets it.</param>
+public sealed record Order(int Id, decimal Amount, Guid PaymentId = default);

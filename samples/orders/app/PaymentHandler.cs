@@ -6,7 +6,7 @@ public sealed class PaymentHandler : IJobHandler<Order>
 {
     public Task HandleAsync(Order job, JobContext context, CancellationToken cancellationToken)
     {
-        // Call the bank here. A job may run more than once, so pass context.Job.Id as an idempotency key.
+        // Call the bank here. A job may run more than once, so pass job.PaymentId as its idempotency key.
         if (job.Amount > 1000)
             context.Outcome = JobOutcome.Dead("The card was declined.");
         else

@@ -20,7 +20,7 @@ await administration.PutQueueAsync("payments", new QueueSettings { DeadLetterQue
 app.MapPost("/orders", async (Order order) =>
 {
     var options = new EnqueueOptions { Limits = ["bank"], Unique = new UniqueOptions($"order-{order.Id}") };
-    EnqueuedJob payment = await queue.EnqueueAsync("payments", order, options);
+    EnqueuedJob payment = await queue.EnqueueAsync("payments", order with { PaymentId = Guid.NewGuid() }, options);
     return Results.Accepted(value: payment.Id);
 });
 

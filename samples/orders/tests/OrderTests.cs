@@ -58,7 +58,7 @@ public sealed class OrderTests : IDisposable
     {
         await OrderAsync(new Order(7, 5000));
         await _queue.RunDueJobsAsync();
-        Assert.Equal([new Order(7, 5000)], _queue.Payloads<Order>("declined"));
+        Assert.Equal([(7, 5000m)], _queue.Payloads<Order>("declined").Select(order => (order.Id, order.Amount)));
         Assert.Empty(_queue.Payloads<Order>("parcels"));
     }
 

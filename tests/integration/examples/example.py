@@ -17,12 +17,13 @@ from pathlib import Path
 
 END = "The last statement was reached."
 TIMEOUT_SECONDS = 90
+EXTENSIONS = {"C#": "cs", "Python": "py", "TypeScript": "ts"}
 CSHARP_USING = re.compile(r"^using [\w.]+;\n", re.MULTILINE)
 CSHARP_TYPE = re.compile(r"^(?:\[.*\]\s)*public (?:.*[;}](?: *//.*)?$|(?s:.*?)^})", re.MULTILINE)
 
 
-def csharp(code: str, directory: Path) -> list[str]:
-    parts = [
+def csharp(code: str) -> list[str]:
+    return [
         "using RaftQueue.Client;",
         "using RaftQueue.Client.Administration;",
         "using RaftQueue.Client.Models;",
@@ -39,13 +40,16 @@ def csharp(code: str, directory: Path) -> list[str]:
         "await exampleHost.WaitForShutdownAsync();",
         *CSHARP_TYPE.findall(code),
     ]
-    (directory / "Program.cs").write_text("\n".join(parts))
+
+
+def build_csharp(program: str, directory: Path) -> list[str]:
+    (directory / "Program.cs").write_text(program)
     build("dotnet build -c Release --no-restore --no-dependencies -v q -nologo", directory)
     return ["dotnet", "bin/Release/net10.0/Example.dll"]
 
 
-def python(code: str, directory: Path) -> list[str]:
-    parts = [
+def python(code: str) -> list[str]:
+    return [
         "import raftqueue",
         "from asyncio import run as _run",
         "from threading import Event as _Event, Thread as _Thread",
@@ -54,22 +58,31 @@ def python(code: str, directory: Path) -> list[str]:
         f'print("{END}")',
         "_Event().wait()",
     ]
-    (directory / "program.py").write_text("\n".join(parts))
+
+
+def build_python(program: str, directory: Path) -> list[str]:
+    (directory / "program.py").write_text(program)
     return [sys.executable, "-u", "program.py"]
 
 
-def typescript(code: str, directory: Path) -> list[str]:
+def typescript(code: str) -> list[str]:
     imports = re.compile(r'^import \{(.*)\} from "raftqueue";\n', re.MULTILINE)
     names = {"RaftQueue", *(name.strip() for line in imports.findall(code) for name in line.split(","))}
-    parts = [
+    return [
         f'import {{ {", ".join(sorted(names))} }} from "raftqueue";',
         "" if "const client =" in code else "const client = new RaftQueue();",
         re.sub(r"^await (\w+\.work\()", r"void \1", imports.sub("", code), flags=re.MULTILINE),
         f'console.log("{END}");',
     ]
-    (directory / "program.mts").write_text("\n".join(parts))
+
+
+def build_typescript(program: str, directory: Path) -> list[str]:
+    (directory / "program.mts").write_text(program)
     build("tsc --strict --skipLibCheck --module nodenext --types node program.mts", directory)
     return ["node", "program.mjs"]
+
+
+BUILDERS = {"C#": build_csharp, "Python": build_python, "TypeScript": build_typescript}
 
 
 def build(command: str, directory: Path) -> None:
@@ -96,9 +109,9 @@ def run(command: list[str], directory: Path, expected: list[str]) -> None:
 
 
 def main(guide: Path, language: str, directory: Path) -> None:
-    prepare, extension = {"C#": (csharp, "cs"), "Python": (python, "py"), "TypeScript": (typescript, "ts")}[language]
+    parts_of = {"C#": csharp, "Python": python, "TypeScript": typescript}[language]
     blocks = re.findall(rf"^\*\*{language}\*\*\n\n```\w+\n(.*?)^```", guide.read_text("utf-8"), re.MULTILINE | re.DOTALL)
-    stubs = Path(__file__).parent / "stubs" / f"{guide.stem}.{extension}"
+    stubs = Path(__file__).parent / "stubs" / f"{guide.stem}.{EXTENSIONS[language]}"
     code = "\n".join([stubs.read_text("utf-8") if stubs.exists() else "", *blocks])
     setup_file = Path(__file__).parent / "setup" / f"{guide.stem}.sh"
     setup = setup_file.read_text("utf-8") if setup_file.exists() else ""
@@ -107,7 +120,8 @@ def main(guide: Path, language: str, directory: Path) -> None:
         sys.exit(f"{guide} needs an example in {language} with an expected output.")
     if "The example never ends" not in setup:
         expected.append(END)
-    run(["bash", "-ec", f'{setup}\nexec "$@"', "setup", *prepare(code, directory)], directory, expected)
+    command = BUILDERS[language]("\n".join(parts_of(code)), directory)
+    run(["bash", "-ec", f'{setup}\nexec "$@"', "setup", *command], directory, expected)
 
 
 if __name__ == "__main__":

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Compiles the C#, Python and TypeScript examples of the feature guides, and runs each against a new node. example.py describes
-# how a page becomes a program.
+# how a page becomes a program, and service_tests.py combines several guides.
 #
-# Usage: run.sh [GUIDE…]. Needs python3-aiohttp, node and npm. Ends with "N passed, N failed".
+# Usage: run.sh [GUIDE | service]…. Needs python3-aiohttp, node and npm. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/nodes.sh
@@ -34,11 +34,13 @@ XML
 dotnet restore "$app" --no-dependencies >"$scratch/output" 2>&1 || abort "the .NET project is restored" "$scratch/output"
 
 mapfile -t guides < <(grep -rlxE '\*\*(C#|Python|TypeScript)\*\*' docs | sort)
-[ $# -gt 0 ] || set -- "${guides[@]}"
+[ $# -gt 0 ] || set -- "${guides[@]}" service
 for guide in "$@"; do
   for language in 'C#' Python TypeScript; do
     start_dev "$scratch/data" --nodes 1
-    check "$guide in $language" /usr/bin/python3 tests/integration/examples/example.py "$guide" "$language" "$app"
+    arguments=(example.py "$guide" "$language" "$app")
+    [ "$guide" != service ] || arguments=(service_tests.py "$language" "$app" $((port + 20)))
+    check "$guide in $language" /usr/bin/python3 "tests/integration/examples/${arguments[0]}" "${arguments[@]:1}"
     stop_dev
     rm -rf "$scratch/data"
   done

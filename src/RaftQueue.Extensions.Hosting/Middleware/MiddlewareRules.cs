@@ -16,16 +16,8 @@ internal sealed class MiddlewareRules(ServiceDescriptor[] services)
     public bool Check(Type middleware, ServiceLifetime lifetime)
     {
         Type[] scoped = [.. ScopedServicesOf(middleware, visited: [])];
-        if (lifetime == ServiceLifetime.Singleton)
-        {
-            return scoped is []
-                ? true
-                : throw new InvalidOperationException(
-                    $"The middleware {middleware} is a singleton, but uses the scoped service {scoped[0]}, which all jobs "
-                        + "would share. Register it with AddScoped, or get that service from JobContext.Services."
-                );
-        }
-
+        if (lifetime == ServiceLifetime.Singleton && scoped is [])
+            return true;
         bool wrapsEnqueues = ImplementsEnqueue(middleware);
         if (wrapsEnqueues && (lifetime == ServiceLifetime.Scoped || scoped is not []))
         {
@@ -33,7 +25,15 @@ internal sealed class MiddlewareRules(ServiceDescriptor[] services)
             throw new InvalidOperationException(
                 $"The middleware {middleware} implements EnqueueAsync, but {problem}. The client is a singleton, so an enqueue "
                     + "has no access to its caller's scope. Move EnqueueAsync to a singleton middleware, and pass it values "
-                    + "such as the tenant through an AsyncLocal or IHttpContextAccessor."
+                    + "such as the tenant through an AsyncLocal."
+            );
+        }
+
+        if (lifetime == ServiceLifetime.Singleton)
+        {
+            throw new InvalidOperationException(
+                $"The middleware {middleware} is a singleton, but uses the scoped service {scoped[0]}, which all jobs would "
+                    + "share. Register the middleware with AddScoped."
             );
         }
 
@@ -46,8 +46,8 @@ internal sealed class MiddlewareRules(ServiceDescriptor[] services)
             {
                 throw new InvalidOperationException(
                     $"The middleware {middleware} and the batch handler {handler} would get different instances of the scoped "
-                        + $"service {shared}, because middleware runs in the scope of each job. In the handler, get that "
-                        + "service from each job's Context.Services, or create one for the whole batch with IServiceScopeFactory."
+                        + $"service {shared}, because middleware runs in the scope of each job. In the handler, use a factory "
+                        + "such as IDbContextFactory, or get that service from each job's Context.Services."
                 );
             }
         }

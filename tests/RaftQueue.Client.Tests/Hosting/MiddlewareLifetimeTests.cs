@@ -45,6 +45,7 @@ public sealed class MiddlewareLifetimeTests
     [InlineData(ServiceLifetime.Scoped, typeof(Stamp<List<string>>), "implements EnqueueAsync, but is scoped")]
     [InlineData(ServiceLifetime.Transient, typeof(Stamp<Repository>), "implements EnqueueAsync, but uses the scoped")]
     [InlineData(ServiceLifetime.Transient, typeof(Stamp<IEnumerable<Tenant>>), "implements EnqueueAsync, but uses the scoped")]
+    [InlineData(ServiceLifetime.Singleton, typeof(Stamp<Tenant>), "implements EnqueueAsync, but uses the scoped")]
     [InlineData(ServiceLifetime.Singleton, typeof(Save), "is a singleton, but uses the scoped")]
     public async Task MiddlewareThatWouldGetAnotherScopeIsRejected(ServiceLifetime lifetime, Type type, string expected)
     {

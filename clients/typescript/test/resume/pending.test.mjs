@@ -56,13 +56,15 @@ describe("a pending step", { concurrency: true }, () => {
           throw new type("full");
         };
         await Promise.all([step("a", failing(new PermanentError("no"))), step("b", book)]).catch(async (error) => {
-          if (compensates) await step("undo b");
+          const undo = compensates && step("undo b");
           ended.open();
+          await undo;
           throw error;
         });
       });
+      calls = 0;
       await retry();
-      assert.equal(calls, compensates ? 1 : 2);
+      assert.equal(calls, compensates ? 0 : 1);
     });
   }
 

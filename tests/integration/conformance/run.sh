@@ -2,23 +2,31 @@
 # Runs the same scenarios against the .NET, Python and TypeScript clients on a three-node cluster. README.md describes them.
 #
 # Options, which can be repeated: --language NAME and --scenario NAME. --programs N and --seed N select the generated programs.
+# With --begun-by SOURCE-DIRECTORY as the first option, the workers of that release run the generated programs until a stop.
 # Needs node, npm and the Debian package python3-aiohttp. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/nodes.sh
 suite=tests/integration/conformance
-export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$scratch/python"
+export PYTHONDONTWRITEBYTECODE=1
 unset RAFTQUEUE_TOKEN_FILE
 driver=""
 
 clean_up() { [ -z "$driver" ] || stop_process "$driver"; }
 
-log="$scratch/build.log"
-tests/scripts/build.sh "$suite/dotnet" >"$log" 2>&1 || abort "the .NET program builds" "$log"
-tests/scripts/typescript-client.sh "$scratch/typescript" >"$log" 2>&1 || abort "the TypeScript client builds" "$log"
-cp "$suite"/typescript/*.mjs "$scratch/typescript"
-cp -r clients/python/src "$scratch/python"
-/usr/bin/python3 -m compileall -q "$scratch/python" >"$log" 2>&1 || abort "the Python client compiles" "$log"
+build_programs() ( # build_programs SOURCE-DIRECTORY DIRECTORY
+  mkdir -p "$2" && cd "$1" &&
+    tests/scripts/build.sh "$suite/dotnet" &&
+    tests/scripts/typescript-client.sh "$2/typescript" &&
+    cp "$suite"/typescript/*.mjs "$2/typescript" &&
+    cp -r clients/python/src "$2/python" &&
+    /usr/bin/python3 -m compileall -q "$2/python"
+) >"$scratch/build.log" 2>&1
+
+build_programs . "$scratch" || abort "the programs build" "$scratch/build.log"
+if [ "${1:-}" = --begun-by ]; then
+  RAFTQUEUE_BUILT="" build_programs "$2" "$scratch/previous" || abort "the earlier programs build" "$scratch/build.log"
+fi
 publish "$scratch/bin"
 
 touch "$scratch/report"

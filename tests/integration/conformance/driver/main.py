@@ -52,12 +52,13 @@ INAPPLICABLE = [
 CONCURRENT_TRIALS = 8
 
 
-def commands(scratch):
+def commands(scratch, suite=SUITE):
     """Returns the command that starts each language's program."""
+    python = ["env", f"PYTHONPATH={scratch}/python", sys.executable, suite / "python/program.py"]
     return {
-        "dotnet": ["dotnet", SUITE / "dotnet/bin/Release/net10.0/RaftQueue.Conformance.dll"],
-        "python-asyncio": [sys.executable, SUITE / "python/program.py", "asyncio"],
-        "python-threads": [sys.executable, SUITE / "python/program.py", "threads"],
+        "dotnet": ["dotnet", suite / "dotnet/bin/Release/net10.0/RaftQueue.Conformance.dll"],
+        "python-asyncio": [*python, "asyncio"],
+        "python-threads": [*python, "threads"],
         "typescript": ["node", scratch / "typescript/program.mjs"],
     }
 
@@ -72,6 +73,7 @@ def parse_arguments():
     parser.add_argument("--scenario", action="append", choices=[scenario.__name__ for scenario in scenarios])
     parser.add_argument("--programs", type=int, default=10, help="the number of generated programs")
     parser.add_argument("--seed", type=int, default=1, help="the seed of the first generated program")
+    parser.add_argument("--begun-by", type=Path, help="the sources of the release that begins the generated programs")
     return parser.parse_args()
 
 
@@ -104,7 +106,8 @@ def run_all(arguments):
     run_concurrently(timing_scenarios.SCENARIOS, 1)
     run_concurrently([large_states, step_cost] if arguments.scenario else [large_states], 1)
     run_concurrently([mistakes_lose_no_work], len(languages))
-    run_concurrently([generated_programs], 2, range(arguments.seed, arguments.seed + arguments.programs))
+    earlier = arguments.begun_by and commands(arguments.scratch / "previous", arguments.begun_by / "tests/integration/conformance")
+    run_concurrently([generated_programs], 2, range(arguments.seed, arguments.seed + arguments.programs), earlier)
     run_concurrently([leader_killed], len(languages), LeaderKiller(cluster, len(languages)))
 
 

@@ -26,7 +26,7 @@ class Trial:
         self.cluster = cluster
         self.language = language
         self._name = f"{language}.{scenario}"
-        self._command = command
+        self.command = command
         self._directory = directory / self._name
         self._directory.mkdir()
         self._ports = ports
@@ -73,7 +73,7 @@ class Trial:
     def _start(self, kind, arguments, servers=None, token=None):
         log_path = self._directory / f"{len(self._programs) + 1}-{arguments[0]}.log"
         _, secret = token or self.token
-        self._programs.append(kind([*self._command, *map(str, arguments)], servers or self.cluster.urls, secret, log_path))
+        self._programs.append(kind([*self.command, *map(str, arguments)], servers or self.cluster.urls, secret, log_path))
         return self._programs[-1]
 
     def call(self, name, payload=None, **options):

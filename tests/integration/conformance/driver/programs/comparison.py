@@ -15,10 +15,12 @@ from .world import World
 PROGRAMS_PER_RESTART = 6
 
 
-def generated_programs(t, seeds):
+def generated_programs(t, seeds, earlier_commands):
     world, rejected, executions = World(t), 0, 0
     programs = [generate(seed, is_blocking=t.language == "python-threads") for seed in seeds]
     for first in range(0, len(seeds), PROGRAMS_PER_RESTART):
+        if earlier_commands:
+            world.switch_until_restart(earlier_commands[t.language])
         for rejections in compare(t, world, programs[first : first + PROGRAMS_PER_RESTART]):
             rejected += any(rejections)
             executions += len(rejections)

@@ -44,6 +44,12 @@ class World:
             self._restart_worker()
         return [job or self._await_end(each) for job, each in zip(jobs, executions, strict=True)]
 
+    def switch_until_restart(self, command):
+        """Replaces the worker with another program, whose stopped jobs the trial's own program resumes."""
+        own, self._trial.command = self._trial.command, command
+        self._restart_worker()
+        self._trial.command = own
+
     def retry(self, execution):
         """Retries a dead job as an operator would, and returns it when it has finished again."""
         self._trial.cluster.call("POST", f"/v1/jobs/{execution.id}/retry", {})

@@ -143,8 +143,9 @@ class _Generator:
         """Returns a race without an enclosing step or a pause. Workers keep its winner as a best effort."""
         rng, loser = self._rng, self._step(loser_kind)
         winner = [self._step(kind) for kind in rng.choice([["work"], ["work"], ["work", "work"], ["decline"]])]
-        caught = try_catch([race(*rng.sample([winner, [loser]], 2))], catch(self._step("work")))
-        return [caught, ask(loser["name"].replace("slow", "decided"))]
+        # The loser ends after this request, which must precede the compensation, because that step waits for the loser.
+        decided = ask(loser["name"].replace("slow", "decided"))
+        return [try_catch([race(*rng.sample([winner, [loser]], 2)), decided], catch(decided, self._step("work")))]
 
     def _contest(self, name):
         """Returns a step in which plain calls or inner steps race. Each gap may have a pause, which changes a replay's timing."""

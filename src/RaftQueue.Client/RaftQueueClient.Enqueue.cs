@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Text;
 using System.Text.Json.Serialization.Metadata;
 using static RaftQueue.Client.ApiRequest;
 
@@ -179,7 +180,7 @@ public sealed partial class RaftQueueClient
         _enqueues.GetOrAdd(
             queue,
             static (name, client) =>
-                new(MaxJobs, client.MaxBatchBytes, client._options.MaxBatchWait, Length, (jobs, elapsed) =>
+                new(MaxJobs, client._options.MaxSharedBytes, client._options.MaxBatchWait, Length, (jobs, elapsed) =>
                     client.SendSharedRequestAsync(name, jobs, elapsed)
                 ),
             this
@@ -198,7 +199,20 @@ public sealed partial class RaftQueueClient
             : await EnqueueAllAsync(queue, jobs, idempotencyKey: null, wait, CancellationToken.None).ConfigureAwait(false);
     }
 
-    internal static int Length(NewJob job) => 100 + (job.Payload?.Text.Length ?? job.PayloadBytes?.Length * 4 / 3 ?? 0);
+    /// <summary>Estimates a job's size in a request, in bytes.</summary>
+    internal static int Length(NewJob job) =>
+        300
+        + (job.PayloadBytes?.Length * 4 / 3 ?? BytesOf(job.Payload?.Text))
+        + BytesOf(job.Type)
+        + BytesOf(job.Group)
+        + BytesOf(job.Unique?.Key)
+        + BytesOf(job.Error)
+        + (job.Headers?.Sum(static header => BytesOf(header.Key) + BytesOf(header.Value)) ?? 0)
+        + (job.Tags?.Sum(BytesOf) ?? 0)
+        + (job.Limits?.Sum(BytesOf) ?? 0)
+        + (job.DependsOn?.Sum(BytesOf) ?? 0);
+
+    private static int BytesOf(string? text) => text is null ? 0 : 3 + Encoding.UTF8.GetByteCount(text);
 
     private async Task<EnqueuedJob> EnqueueOneAsync(
         string queue,

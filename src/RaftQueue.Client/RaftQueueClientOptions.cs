@@ -107,6 +107,9 @@ public sealed record RaftQueueClientOptions
     /// <summary>The size above which jobs are split over several requests. It must be below the nodes' limit.</summary>
     internal int MaxBatchBytes { get; set; } = 7 << 20;
 
+    /// <summary>The estimated size of a request that combines several calls. A default nginx accepts 1 MiB.</summary>
+    internal int MaxSharedBytes => Math.Min(MaxBatchBytes, 850_000);
+
     /// <summary>
     /// Runs the middleware around each enqueue. Its second argument is a function that sends the jobs currently in the
     /// context.

@@ -61,6 +61,8 @@ internal sealed class JobHandlers
 
         public bool IsBatch { get; init; }
 
+        public bool IsOrdered { get; init; }
+
         /// <summary>Whether <c>AddJobHandlers</c> found the handler in an assembly.</summary>
         public bool IsScanned { get; init; }
 
@@ -76,6 +78,12 @@ internal sealed class JobHandlers
 
     /// <summary>The job types that have a handler.</summary>
     public IEnumerable<string> Types => _byType.Keys;
+
+    /// <summary>The types that may be leased in sequences, or null. An ordinary handler must never receive one.</summary>
+    public IReadOnlyList<string>? OrderedBatchTypes =>
+        _registrations.All(handler => handler.IsOrdered) ? ["*"]
+        : _byType.Keys.Where(type => _byType[type].IsOrdered).ToArray() is [_, ..] types ? types
+        : null;
 
     public int MaxBatchSize => _registrations.Max(handler => handler.BatchSize);
 

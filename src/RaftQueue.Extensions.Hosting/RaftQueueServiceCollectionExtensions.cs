@@ -97,19 +97,24 @@ public static class RaftQueueServiceCollectionExtensions
                 .Services.GetRequiredKeyedService<JobBatcher<BatchJob<TJob>>>(key)
                 .RunAsync(job, context.RunningJob, cancellationToken);
         });
-        services.AddKeyedSingleton(key, (root, _) => new JobBatcher<BatchJob<TJob>>(
-                batchOptions,
-                async (jobs, cancellationToken) =>
-                {
-                    await using AsyncServiceScope scope = root.CreateAsyncScope();
-                    await scope
-                        .ServiceProvider.GetRequiredService<THandler>()
-                        .HandleAsync(jobs, cancellationToken)
-                        .ConfigureAwait(false);
-                },
-                job => job.DiscardOutcome()
-            ));
-        return services.AddHandler<THandler>(registration with { IsBatch = true, BatchSize = batchOptions.MaxSize });
+        services.AddKeyedSingleton(key, (root, _) =>
+            new JobBatcher<BatchJob<TJob>>(batchOptions, async (jobs, cancellationToken) =>
+            {
+                await using AsyncServiceScope scope = root.CreateAsyncScope();
+                await scope
+                    .ServiceProvider.GetRequiredService<THandler>()
+                    .HandleAsync(jobs, cancellationToken)
+                    .ConfigureAwait(false);
+            })
+        );
+        return services.AddHandler<THandler>(
+            registration with
+            {
+                IsBatch = true,
+                IsOrdered = batchOptions.Ordered,
+                BatchSize = batchOptions.MaxSize,
+            }
+        );
     }
 
     /// <summary>Registers a handler for the queue that its payload declares with <see cref="JobOptionsAttribute"/>.</summary>

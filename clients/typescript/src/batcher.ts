@@ -2,11 +2,12 @@ import { currentScope, detached, type Scope } from "./async-context.js";
 import { after, deferred, nextTurn, onAbort } from "./async.js";
 import type { RequestError } from "./errors.js";
 import { UNDELIVERABLE } from "./http/diagnosis.js";
+import { byteLength } from "./wire.js";
 
 export const MAX_ITEMS = 1_000;
 
-/** A UTF-16 code unit takes at most three bytes in UTF-8, so this keeps a request below the server's limit of 8 MiB. */
-export const MAX_CODE_UNITS = 2_500_000;
+/** Keeps a shared request below the 1 MiB that a default nginx accepts. */
+export const MAX_BYTES = 1_000_000;
 
 /** How long a batch waits for the previous one, so that a request on a dead connection does not hold up all others. */
 const MAX_WAIT_MS = 1_000;
@@ -70,10 +71,10 @@ export class Batcher<Result> {
 
   #take(): Call<Result>[] {
     let count = 0;
-    let codeUnits = 0;
+    let bytes = 0;
     for (const { item } of this.#waiting) {
-      codeUnits += item.length;
-      if (count === MAX_ITEMS || (count > 0 && codeUnits > MAX_CODE_UNITS)) break;
+      bytes += byteLength(item);
+      if (count === MAX_ITEMS || (count > 0 && bytes > MAX_BYTES)) break;
       count++;
     }
     return this.#waiting.splice(0, count);

@@ -73,7 +73,7 @@ export function snapshot(value: unknown): unknown {
 }
 
 export function byteLength(text: string): number {
-  return encoder.encode(text).length;
+  return globalThis.Buffer?.byteLength(text) ?? encoder.encode(text).length;
 }
 
 /** Cuts text at a character boundary, and replaces lone surrogates, which the server rejects. */

@@ -149,6 +149,8 @@ public sealed class Operation
 
     public long PullAheadMs { get; init; }
 
+    public IReadOnlyList<string>? OrderedBatchTypes { get; set; }
+
     public long WaitMs { get; init; }
 
     public long? IfVersion { get; init; }
@@ -367,6 +369,7 @@ public sealed class Operation
             Error = Error,
             Prefetch = Prefetch,
             PullAheadMs = PullAheadMs,
+            OrderedBatchTypes = OrderedBatchTypes,
             WaitMs = WaitMs,
             IfVersion = IfVersion,
             Action = Action,

@@ -5,7 +5,7 @@ namespace RaftQueue.Checkers;
 
 /// <summary>
 /// Checks property P7: the number of jobs of a group in progress never exceeds the group's concurrency, and jobs are first leased
-/// in the order in which they became due, unless they were leased before their due time with <c>pullAheadMs</c>. O(n log n).
+/// in the order in which they became due, unless they were leased before their due time with <c>pullAheadMs</c>.
 /// </summary>
 /// <remarks>
 /// A job is in progress from its first lease until it finishes, including backoff and, if the concurrency is 1, waits for other
@@ -49,7 +49,7 @@ public static class GroupChecker
         long maxConcurrency
     )
     {
-        var inProgress = new PriorityQueue<(Operation Call, Grant Grant), long>();
+        var inProgress = new List<(Operation Call, Grant Grant, long End)>();
         foreach (
             (Operation call, Grant grant, long end) in group
                 .SelectMany(job => InProgressSpans(record, job, includesWaits: maxConcurrency == 1))
@@ -57,21 +57,41 @@ public static class GroupChecker
                 .ThenBy(held => held.Grant.Fence)
         )
         {
-            while (inProgress.TryPeek(out _, out long until) && until <= call.Index.Value)
-                inProgress.Dequeue();
-            if (inProgress.Count >= maxConcurrency)
+            inProgress.RemoveAll(other => other.End <= call.Index.Value);
+            var ahead = inProgress.FindAll(other => !SharesSequence(record, other.Call, other.Grant, call, grant));
+            if (ahead.Count >= maxConcurrency)
             {
-                inProgress.TryPeek(out (Operation Call, Grant Grant) other, out long until);
+                var other = ahead[0];
                 Require.That(
                     false,
                     $"P7: {grant} was granted at {call.Index}, while another job of group {group.Key} was in progress "
-                        + $"until {until}: {other.Grant} at {other.Call.Index}"
+                        + $"until {other.End}: {other.Grant} at {other.Call.Index}"
                 );
             }
 
-            inProgress.Enqueue((call, grant), end);
+            inProgress.Add((call, grant, end));
         }
     }
+
+    /// <summary>
+    /// Returns whether an ordered batch explains why a job is leased while an earlier lease's job is unfinished. Either both
+    /// leases are in one response, or the job precedes the other in that response, whose lease has ended.
+    /// </summary>
+    private static bool SharesSequence(RunRecord record, Operation batch, Grant member, Operation call, Grant grant) =>
+        batch.OrderedBatchTypes is not null
+        && (
+            call == batch
+            || (
+                record.GrantsByJob[grant.Job.Key()].Any(earlier => earlier.Call == batch && earlier.Grant.Fence < member.Fence)
+                && !record
+                    .CallsByJob[member.Job.Key()]
+                    .Any(use =>
+                        use is { Kind: OperationKind.Extend, TokenAccepted: true, Replayed: false }
+                        && use.Fence == member.Fence
+                        && use.Index > call.Index
+                    )
+            )
+        );
 
     /// <summary>Returns each lease of the job with the log index up to which the job was definitely unfinished.</summary>
     private static IEnumerable<(Operation Call, Grant Grant, long End)> InProgressSpans(

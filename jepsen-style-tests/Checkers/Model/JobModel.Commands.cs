@@ -81,7 +81,8 @@ public sealed partial class JobModel
         string worker,
         long pullAhead,
         (Int128 Key, Int128 Body)? key,
-        int prefetch = 0
+        int prefetch = 0,
+        string[]? orderedBatchTypes = null
     )
     {
         Last = new ModelEffect();
@@ -106,6 +107,8 @@ public sealed partial class JobModel
                 GrantReady(queue, request, ref overdueBudget);
         }
 
+        if (orderedBatchTypes is not null && Gates.HasOrderedBatches)
+            GrantSuccessors(request, orderedBatchTypes);
         bool nothingDue = granted.Count == 0;
         foreach (string name in names)
         {
@@ -266,12 +269,13 @@ public sealed partial class JobModel
     private void Grant(ModelJob job, long? leaseMs, string worker)
     {
         Granting?.Invoke(job);
+        Groups.MembersAfter(job).ToList().ForEach(InvalidateExpiredToken);
         Limits.Start(job);
         RecordOvertaking(job);
         RemoveFromLists(job, usesTurn: true);
         job.BorrowsGroupSlot = job is { Group: not null, HasGroupSlot: false };
         if (job.BorrowsGroupSlot)
-            TakeSlot(job);
+            ModelGroups.TakeSlot(job);
         job.State = JobState.Leased;
         job.LeaseTurn = ++_leaseTurn;
         job.DiesAtIfReleased = job.HasBegun ? null : job.DiesAt;

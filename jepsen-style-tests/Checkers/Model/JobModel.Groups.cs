@@ -20,51 +20,31 @@ public sealed partial class JobModel
     /// </summary>
     public Func<string, long> GroupNumber { get; set; } = static _ => 1;
 
-    /// <summary>
-    /// Returns whether the job may start as far as its group is concerned: it has no group, already has a slot, or a slot is free
-    /// and no other job is waiting for one.
-    /// </summary>
-    private bool MayStart(ModelJob job) =>
-        job.Group is not { } group
-        || job.HasGroupSlot
-        || (HasFreeSlot(job.Queue, group) && FirstWaiting(job.Queue, GroupNumber(group)) is null);
+    private ModelGroups Groups => field ??= new(name => GroupNumber(name), sequence => _jobs[sequence]);
 
     /// <summary>Returns whether both the job's group and its limits allow it to start.</summary>
-    private bool CouldStart(ModelJob job) => MayStart(job) && Limits.HavePermits(job);
+    private bool CouldStart(ModelJob job) => Groups.MayStart(job) && Limits.HavePermits(job);
 
-    private ModelJob? FirstWaiting(ModelQueue queue, long number) =>
-        queue.Blocked.GetViewBetween((number, 0, 0), (number, long.MaxValue, 0)).Min is (_, > 0, var sequence)
-            ? _jobs[sequence]
-            : null;
-
-    private static bool HasFreeSlot(ModelQueue queue, string group) =>
-        queue.GroupSlots.GetValueOrDefault(group) < queue.Settings.GroupConcurrency;
-
-    private static void TakeSlot(ModelJob job)
+    private void GrantSuccessors(ModelLease request, string[] types)
     {
-        job.HasGroupSlot = true;
-        job.Queue.GroupSlots[job.Group!] = job.Queue.GroupSlots.GetValueOrDefault(job.Group!) + 1;
+        foreach (ModelJob next in Groups.Successors(request, types, IsAvailable))
+            Grant(next, request.LeaseMs, request.Worker);
+
+        bool IsAvailable(ModelJob job) =>
+            job.RunAt <= Now && !(job.DiesAt <= Now) && LeasesLeft(job.Queue) > 0 && !IsClaimed(job);
     }
 
-    /// <summary>
-    /// Lets a due job occupy one of its group's concurrency slots. Returns false, and blocks the job, if it must wait for other
-    /// jobs of the group.
-    /// </summary>
-    private bool TryEnterGroup(ModelJob job)
+    /// <summary>Lets the member of an ordered batch wait at its former position. Returns false for any other job.</summary>
+    private bool TryReturnToGroup(ModelJob job)
     {
-        if (job.Group is null || job.HasGroupSlot)
-            return true;
-        if (MayStart(job))
-        {
-            TakeSlot(job);
-            return true;
-        }
-
-        job.State = JobState.Blocked;
-        job.GroupBlockedSince = Now;
-        job.GroupWaitPosition = ++job.Queue.LastGroupWaitPosition;
-        job.Queue.Blocked.Add((GroupNumber(job.Group), job.GroupWaitPosition, job.Sequence));
-        return false;
+        if (job.KeptPosition == 0)
+            return false;
+        Coverage.Add($"members of ordered batches that returned after {job.EndedBy ?? "a change"}");
+        ModelGroups.TryFreeSlot(job);
+        job.Retrying = false;
+        Groups.Block(job, job.KeptPosition);
+        AdmitFromGroup(job.Queue, GroupNumber(job.Group!));
+        return true;
     }
 
     /// <summary>Makes a job due now without changing its position in its group.</summary>
@@ -79,26 +59,15 @@ public sealed partial class JobModel
         Coverage.Add("replaced jobs that kept their position in their group");
     }
 
-    private void LeaveGroupWaitList(ModelJob job)
-    {
-        if (job.GroupWaitPosition == 0)
-            return;
-        job.Queue.Blocked.Remove((GroupNumber(job.Group!), job.GroupWaitPosition, job.Sequence));
-        job.GroupWaitPosition = 0;
-    }
-
     /// <summary>
     /// Stops counting a job against its group's concurrency limit, because the job has finished or will start over later, so that
     /// the next job of the group may start.
     /// </summary>
     private void LeaveGroup(ModelJob job)
     {
-        if (!job.HasGroupSlot)
-            return;
-        job.HasGroupSlot = job.HasKeptSlotForWait = false;
-        if (--job.Queue.GroupSlots[job.Group!] == 0)
-            job.Queue.GroupSlots.Remove(job.Group!);
-        AdmitFromGroup(job.Queue, GroupNumber(job.Group!));
+        (job.KeptPosition, job.GroupDepartures) = (0, job.GroupDepartures + 1);
+        if (ModelGroups.TryFreeSlot(job))
+            AdmitFromGroup(job.Queue, GroupNumber(job.Group!));
     }
 
     /// <summary>
@@ -107,13 +76,14 @@ public sealed partial class JobModel
     /// </summary>
     private bool AdmitFromGroup(ModelQueue queue, long number)
     {
-        if (FirstWaiting(queue, number) is not { } next || !HasFreeSlot(queue, next.Group!))
+        if (Groups.Waiting(queue, number).FirstOrDefault() is not { } next || !ModelGroups.HasFreeSlot(queue, next.Group!))
             return false;
         RemoveFromLists(next);
-        TakeSlot(next);
+        ModelGroups.TakeSlot(next);
+        (bool wasMember, next.KeptPosition) = (next.KeptPosition != 0, 0);
         next.Version++;
         if (next.RunAt > Now)
-            (next.State, next.IsSleeping) = (JobState.Scheduled, false);
+            (next.State, next.IsSleeping, next.Retrying) = (JobState.Scheduled, wasMember && next.Attempt == 0, next.Attempt > 0);
         else
             AppendToReady(next);
         OnJobChanged(next);

@@ -224,8 +224,9 @@ public sealed partial class JobModel
                 );
             if (delayMs == 0 && job.BorrowsGroupSlot)
                 LeaveGroup(job);
+            bool sleeps = job.KeptPosition != 0 || (started && delayMs > 0);
             WaitUntil(job, runAt, retry: false);
-            job.IsSleeping = started && delayMs > 0;
+            job.IsSleeping = sleeps;
             job.IsReleasedHead = delayMs > 0 || !job.BorrowsGroupSlot;
         }
         else
@@ -271,7 +272,7 @@ public sealed partial class JobModel
             return true;
         bool allowsLateCall =
             job.State is JobState.Scheduled or JobState.Ready
-            || (job.State == JobState.Dead && verb == "ack" && !job.IsInTransit);
+            || ((job.State == JobState.Dead || job.KeptPosition != 0) && verb == "ack" && !job.IsInTransit);
         if (!allowsLateCall || !(job.EndedBy == Expiry || (job.AllowsLateAck && verb == "ack")))
             return false;
         isLate = verb != "extend" || (SlotsLeft(job.Queue) > 0 && Limits.HavePermits(job, starts: false) && job.LatestEnd > Now);

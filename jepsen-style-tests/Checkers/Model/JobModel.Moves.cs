@@ -80,7 +80,7 @@ public sealed partial class JobModel
         if (move.HasJoinedGroup && created.Group is not null && created.RunAt > Now)
         {
             created.HasJoinedGroupEarly = true;
-            TryEnterGroup(created);
+            Groups.TryEnter(created, Now);
             OnJobChanged(created);
         }
 

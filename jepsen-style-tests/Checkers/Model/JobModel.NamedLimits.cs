@@ -69,7 +69,7 @@ public sealed partial class JobModel
             .UnionBy(ofJobs, held => held.Limit)
             .Where(held => held.Jobs > 0 && !Limits.HasPermit(held.Limit, queue: queue.Name));
         return queue.Text(firsts.Min(job => (long?)Math.Min(job.RunAt, Now)), heldBy.Take(10))
-            + ViewText.GroupBlocked(queue.Blocked.Min(place => (long?)_jobs[place.Sequence].GroupBlockedSince));
+            + ViewText.GroupBlocked(Groups.BlockedSince(queue));
     }
 
     private void EnterLimited(ModelJob job, long turn)

@@ -302,6 +302,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// </summary>
     private void Requeue(ModelJob job)
     {
+        if (TryReturnToGroup(job))
+            return;
         job.State = JobState.Ready;
         job.WasRequeued = true;
         if (job.Limits.Count > 0)
@@ -322,7 +324,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     private void AppendToReady(ModelJob job)
     {
-        if (!TryEnterGroup(job))
+        if (!Groups.TryEnter(job, Now))
             return;
         job.State = JobState.Ready;
         if (TryEnterSubqueue(job))
@@ -337,7 +339,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private void RemoveFromLists(ModelJob job, bool usesTurn = false)
     {
         LeaveSubqueue(job, usesTurn);
-        LeaveGroupWaitList(job);
+        Groups.LeaveWaitList(job);
         job.ListNode.List?.Remove(job.ListNode);
         LeaveLimited(job);
         job.WasRequeued = false;
@@ -492,11 +494,15 @@ public sealed partial class JobModel(ReplicatedSettings initial)
             job.Reason = JobReason.External;
         if (job.AwaitsDependencies || job.IsExternal)
         {
+            if (!job.HasGroupSlot)
+                LeaveGroup(job);
             job.State = JobState.Blocked;
             job.Queue.Dependent.AddLast(job.ListNode);
             return;
         }
 
+        if (TryReturnToGroup(job))
+            return;
         if (runAt <= Now && !retry && !job.Queue.HasDue(Now))
         {
             AppendToReady(job);

@@ -34,7 +34,13 @@ internal static class ClientCommands
         Encode(
             (in MessagePackWriter writer) =>
             {
-                LeaseCommand.WriteStart(writer, Envelope(operation), queues.Count, operation.Prefetch);
+                LeaseCommand.WriteStart(
+                    writer,
+                    Envelope(operation),
+                    queues.Count,
+                    operation.Prefetch,
+                    operation.OrderedBatchTypes
+                );
                 foreach (string queue in queues)
                     writer.WriteString(Encoding.UTF8.GetBytes(queue));
                 LeaseCommand.WriteEnd(
@@ -44,7 +50,8 @@ internal static class ClientCommands
                     Encoding.UTF8.GetBytes(operation.Worker),
                     operation.PullAheadMs,
                     maxBytes,
-                    operation.Prefetch
+                    operation.Prefetch,
+                    operation.OrderedBatchTypes
                 );
             }
         );

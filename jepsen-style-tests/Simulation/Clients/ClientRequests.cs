@@ -307,6 +307,7 @@ internal sealed partial class ClientRequests(
             Worker = $"w{_step.Number}",
             SpansShards = runs.Count > 1,
         };
+        operation.OrderedBatchTypes = operation.PullAheadMs == 0 && _step.Number % 2 == 0 ? ["*"] : null;
         int jobs = OneIn(6) ? MaxJobsPerLease : 1 + (int)_random.NextBelow(4);
         if (jobs < MaxJobsPerLease && OneIn(2))
             (jobs, operation.Prefetch) = (OneIn(2) ? 1 : jobs, 1 + (int)_random.NextBelow(8));

@@ -45,6 +45,7 @@ internal sealed record FinishingLease(
             LeaseMs = Lease.DelayMs,
             WaitMs = Lease.WaitMs,
             PullAheadMs = Lease.PullAheadMs,
+            OrderedBatchTypes = Lease.OrderedBatchTypes,
             Worker = Utf8(Lease.Worker),
             Finish = batches,
             Key = key,
@@ -128,6 +129,7 @@ internal sealed record FinishingLease(
             KeyBody = Lease.KeyBody,
             DelayMs = Lease.DelayMs,
             PullAheadMs = Lease.PullAheadMs,
+            OrderedBatchTypes = Lease.OrderedBatchTypes,
             Worker = $"{Lease.Worker} (first attempt)",
             Request = Lease.Request,
         };

@@ -33,4 +33,11 @@ public sealed record BatchHandlerOptions
             field = value;
         }
     } = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// Whether each call receives consecutive jobs of one group, in order and without waiting for more. The handler must stop at
+    /// the first job that fails. The later jobs, for which it has set or returned no outcome, are released. Steps, waits and
+    /// <see cref="WorkerOptions.PullAhead"/> are rejected. Jobs without a group are batched as usual.
+    /// </summary>
+    public bool Ordered { get; set; }
 }

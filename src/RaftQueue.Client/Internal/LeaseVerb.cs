@@ -18,7 +18,7 @@ internal sealed class LeaseVerb<TItem>(
 
     private readonly string _probe = $$"""{"{{name}}s":[{"token":"probe"}]}""";
 
-    private int MaxBytes => Math.Min(4 << 20, options.MaxBatchBytes);
+    private int MaxBytes => options.MaxSharedBytes;
 
     /// <summary>
     /// Batches the items of concurrent callers. It is created lazily without a lock, because a duplicate batcher from a race is

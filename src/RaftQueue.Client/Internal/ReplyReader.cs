@@ -302,6 +302,7 @@ internal ref struct ReplyReader
         Expect(JsonTokenType.StartObject);
         (string? token, long fence, DateTimeOffset expiresAt, TimeSpan? remaining) = (null, 0, default, null);
         TimeSpan? timeout = null;
+        bool blocksOthers = false;
         while (NextMember(out ReadOnlySpan<char> name))
         {
             if (name is "token")
@@ -312,6 +313,8 @@ internal ref struct ReplyReader
                 expiresAt = _json.GetDateTimeOffset();
             else if (name is "remainingMs")
                 remaining = MillisecondsConverter.FromMilliseconds(_json.GetInt64());
+            else if (name is "blocksOthers")
+                blocksOthers = _json.GetBoolean();
             else if (name is "timeoutMs")
                 timeout = MillisecondsConverter.FromMilliseconds(_json.GetInt64());
             else
@@ -325,6 +328,7 @@ internal ref struct ReplyReader
             ExpiresAt = expiresAt,
             Remaining = remaining,
             Timeout = timeout,
+            BlocksOthers = blocksOthers,
         };
     }
 

@@ -36,6 +36,12 @@ public sealed record LeaseRequest([property: JsonConverter(typeof(QueuesConverte
     public TimeSpan? PullAhead { get; init; }
 
     /// <summary>
+    /// The job types, or <c>*</c> for all, of which the response may have consecutive jobs of one group. Handle those in order.
+    /// Requires cluster version 3, and cannot be combined with <see cref="PullAhead"/>.
+    /// </summary>
+    public IReadOnlyList<string>? OrderedBatchTypes { get; init; }
+
+    /// <summary>
     /// The acks, nacks and reschedules of the worker's finished jobs, if any. The server applies them before it leases new jobs.
     /// </summary>
     [JsonInclude]

@@ -30,4 +30,8 @@ public sealed record LeaseInfo
     /// </summary>
     [JsonPropertyName("timeoutMs")]
     public TimeSpan? Timeout { get; init; }
+
+    /// <summary>Whether other jobs of the queue waited for this job's group or concurrency limit when it was leased.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool BlocksOthers { get; init; }
 }

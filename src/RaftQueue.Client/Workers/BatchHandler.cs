@@ -3,6 +3,7 @@ namespace RaftQueue.Client.Workers;
 /// <summary>
 /// Processes several leased jobs in one call, and returns their outcomes in the same order. If the handler throws, or returns
 /// another number of outcomes, the attempts of all these jobs fail. See also <see cref="PermanentFailureException"/>.
+/// An <see cref="BatchHandlerOptions.Ordered"/> handler ends its list at the first failure, which releases the remaining jobs.
 /// </summary>
 /// <param name="jobs">The jobs and their leases. There is at least one.</param>
 /// <param name="cancellationToken">

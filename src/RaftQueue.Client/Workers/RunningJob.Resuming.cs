@@ -247,6 +247,9 @@ public sealed partial class RunningJob
             : throw GetOrCreateResumable()
                 .Reject($"Step \"{name}\" has a Timeout, but a body without a token. Use token => WorkAsync(token).");
 
+    // A state that another handler has left must still be checked when the run ends.
     private ResumableRun GetOrCreateResumable() =>
-        Resumable ?? LazyInitializer.EnsureInitialized(ref _resumable, () => new ResumableRun(this, Owner!));
+        InSequence is not null && Job.ResumeState is null
+            ? throw new PermanentFailureException("Steps, cursors and waits are not available in an ordered batch handler.")
+            : Resumable ?? LazyInitializer.EnsureInitialized(ref _resumable, () => new ResumableRun(this, Owner!));
 }

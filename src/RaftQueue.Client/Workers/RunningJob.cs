@@ -52,6 +52,9 @@ public sealed partial class RunningJob
 
     internal OpenBatches? OpenBatches { get; init; }
 
+    /// <summary>The job's position among those that an ordered batch handler receives together, or null.</summary>
+    internal JobSequence.Position? InSequence { get; set; }
+
     /// <summary>The earlier failures that count toward the limit, given the progress of this run so far.</summary>
     internal int FailuresSinceProgress => State is { HasProgressed: true } ? 0 : Job.Failures;
 

@@ -81,6 +81,8 @@ public sealed class Worker
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(batchOptions);
+        if (batchOptions.Ordered)
+            options = options with { OrderedBatchTypes = ["*"] };
         if (!options.HasConcurrency)
             return options with { Concurrency = Math.Max(options.Concurrency, batchOptions.MaxSize) };
         options.RequireRoomFor(batchOptions.MaxSize);
@@ -90,10 +92,13 @@ public sealed class Worker
     private static JobHandler ToJobHandler(BatchHandlerOptions batchOptions, BatchHandler handler)
     {
         ArgumentNullException.ThrowIfNull(handler);
+        bool mayStop = batchOptions.Ordered;
         var batcher = new JobBatcher<BatchItem>(batchOptions with { }, async (items, cancellationToken) =>
         {
             IReadOnlyList<JobOutcome> outcomes = await handler([.. items.Select(item => item.RunningJob)], cancellationToken)
                 .ConfigureAwait(false);
+            if (mayStop && outcomes?.Count > 0 && outcomes.Count < items.Count)
+                outcomes = [.. outcomes, .. Enumerable.Repeat(JobSequence.Unhandled, items.Count - outcomes.Count)];
             if (outcomes?.Count != items.Count || outcomes.Contains(null))
                 throw new InvalidOperationException($"The handler must return one outcome for each of its {items.Count} jobs.");
             foreach ((BatchItem item, JobOutcome outcome) in items.Zip(outcomes))
@@ -107,7 +112,7 @@ public sealed class Worker
         };
     }
 
-    private sealed class BatchItem(RunningJob running)
+    private sealed class BatchItem(RunningJob running) : IBatchItem
     {
         public RunningJob RunningJob => running;
 

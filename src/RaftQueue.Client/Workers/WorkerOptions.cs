@@ -80,6 +80,9 @@ public sealed record WorkerOptions
     /// </summary>
     internal Action<Exception?>? OnLeaseRequest { get; set; }
 
+    /// <summary>The job types of the ordered batch handlers, or null if there are none.</summary>
+    internal IReadOnlyList<string>? OrderedBatchTypes { get; set; }
+
     internal IWorkerThrottle? Throttle { get; set; }
 
     /// <summary>Overrides the interval between lease extensions, for tests that must not depend on the lease duration.</summary>
@@ -113,6 +116,8 @@ public sealed record WorkerOptions
             yield return "PullAhead must not be negative";
         if (LeaseDuration < TimeSpan.FromMilliseconds(100) || LeaseDuration > TimeSpan.FromHours(12))
             yield return "LeaseDuration must be between 100 ms and 12 hours";
+        if (OrderedBatchTypes is not null && PullAhead > TimeSpan.Zero)
+            yield return "PullAhead cannot be combined with an ordered batch handler";
         if (MaxWaitTime < TimeSpan.Zero || MaxWaitTime > TimeSpan.FromMinutes(1))
             yield return "MaxWaitTime must be between zero and one minute";
         if (Name?.EnumerateRunes().Count() is 0 or > 256)

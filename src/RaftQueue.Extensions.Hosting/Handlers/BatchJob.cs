@@ -1,12 +1,15 @@
 namespace RaftQueue.Client;
 
 /// <summary>One of the jobs that an <see cref="IBatchJobHandler{TJob}"/> receives.</summary>
-public sealed class BatchJob<TJob>
+public sealed class BatchJob<TJob> : IBatchItem
 {
     private readonly JobOutcome _initialOutcome;
 
-    internal BatchJob(TJob payload, JobContext context, CancellationToken cancellationToken) =>
+    internal BatchJob(TJob payload, JobContext context, CancellationToken cancellationToken)
+    {
         (Payload, Context, CancellationToken, _initialOutcome) = (payload, context, cancellationToken, context.Outcome);
+        context.HasSetOutcome = false;
+    }
 
     public TJob Payload { get; }
 
@@ -23,5 +26,9 @@ public sealed class BatchJob<TJob>
     /// <inheritdoc cref="RunningJob.Log"/>
     public void Log(string message, string? level = null) => Context.RunningJob.Log(message, level);
 
-    internal void DiscardOutcome() => Context.Outcome = _initialOutcome;
+    JobOutcome? IBatchItem.Outcome
+    {
+        get => Context.HasSetOutcome ? Context.Outcome : null;
+        set => (Context.Outcome, Context.HasSetOutcome) = (value ?? _initialOutcome, value is not null);
+    }
 }

@@ -99,12 +99,16 @@ public partial class JobContext
     public JobOutcome Outcome
     {
         get;
-        set =>
-            field =
-                value is JobOutcome.Return or JobOutcome.Repeat && _run.Resumable is { Scope.Key: not null, Outcome: null } run
-                    ? throw run.RejectOutcomeInStep()
-                    : value;
+        set
+        {
+            if (value is JobOutcome.Return or JobOutcome.Repeat && _run.Resumable is { Scope.Key: not null, Outcome: null } run)
+                throw run.RejectOutcomeInStep();
+            (field, HasSetOutcome) = (value, true);
+        }
     } = JobOutcome.Done();
+
+    /// <summary>Distinguishes a reported success from a job that an ordered batch handler has not reached.</summary>
+    internal bool HasSetOutcome { get; set; }
 
     private NewJob ToFollowUp<T>(T payload, EnqueueOptions? options)
     {

@@ -25,6 +25,7 @@ internal static class WorkerOptionsFactory
         var options = new WorkerOptions
         {
             Queues = [handlers.Queue],
+            OrderedBatchTypes = handlers.OrderedBatchTypes,
             Concurrency = Agreed("Concurrency", each => each.Concurrency)
                 ?? Math.Max(WorkerOptions.DefaultConcurrency, handlers.TotalBatchSize),
             LeaseDuration = Agreed("LeaseDuration", each => each.LeaseDuration),
@@ -47,6 +48,8 @@ internal static class WorkerOptionsFactory
             services.GetServices<JobHandlers.Registration>().Select(each => each.Queue)
         );
         errors.AddRange(options.FindErrors());
+        if (options.OrderedBatchTypes is not ["*"] && handlers.Find(type: null) is { IsOrdered: true })
+            errors.Add("An ordered batch handler needs a job type if the queue also has other handlers");
         if (handlers.MaxBatchSize > Math.Max(1, options.Concurrency))
             errors.Add($"Concurrency counts jobs, so it must be at least Batch.MaxSize ({handlers.MaxBatchSize})");
         ThrowIfAny(handlers.Queue, errors.Select(error => $"The worker of queue \"{handlers.Queue}\": {error}"));

@@ -31,6 +31,9 @@ public sealed class LeaseParameters
 
     public long PullAheadMs { get; init; }
 
+    /// <summary>The job types that may be leased in sequences, or null.</summary>
+    public IReadOnlyList<string>? OrderedBatchTypes { get; init; }
+
     public byte[] Worker { get; init; } = [];
 
     /// <summary>
@@ -99,9 +102,9 @@ public sealed class LeaseParameters
         int maxBytes
     )
     {
-        LeaseCommand.WriteStart(writer, envelope, end - start, Prefetch);
+        LeaseCommand.WriteStart(writer, envelope, end - start, Prefetch, OrderedBatchTypes);
         for (int i = start; i < end; i++)
             writer.WriteString(queues[i].AsSpan());
-        LeaseCommand.WriteEnd(writer, MaxJobs, LeaseMs, Worker, PullAheadMs, maxBytes, Prefetch);
+        LeaseCommand.WriteEnd(writer, MaxJobs, LeaseMs, Worker, PullAheadMs, maxBytes, Prefetch, OrderedBatchTypes);
     }
 }

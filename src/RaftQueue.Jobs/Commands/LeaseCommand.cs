@@ -3,9 +3,9 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Leases jobs: <c>[ envelope, [ queue, … ], maxJobs, leaseMs|nil, worker|nil, pullAheadMs, maxBytes ; prefetch ]</c>. Queues are
-/// tried in strict order. <c>maxBytes</c> counts payloads, tags, headers and past attempts, but the first job is granted
-/// regardless of its size.
+/// Leases jobs: <c>[ envelope, [ queue, … ], maxJobs, leaseMs|nil, worker|nil, pullAheadMs, maxBytes ; prefetch,
+/// [ orderedBatchType, … ] ]</c>. Queues are tried in strict order. <c>maxBytes</c> counts payloads, tags, headers and past
+/// attempts, but the first job is granted regardless of its size.
 /// </summary>
 public ref struct LeaseCommand
 {
@@ -28,12 +28,32 @@ public ref struct LeaseCommand
     public int Prefetch;
 
     /// <summary>
-    /// Writes the start of the command. The caller must then write <paramref name="queueCount"/> strings and call
-    /// <see cref="WriteEnd"/> with the same <paramref name="prefetch"/>.
+    /// The encoded list of the job types that may be leased in sequences, or empty. It is not validated, because earlier cluster
+    /// versions skip it.
     /// </summary>
-    public static void WriteStart(in MessagePackWriter writer, in CommandEnvelope envelope, int queueCount, int prefetch = 0)
+    public ReadOnlySpan<byte> OrderedBatchTypes;
+
+    /// <summary>
+    /// Writes the start of the command. The caller must then write <paramref name="queueCount"/> strings and call
+    /// <see cref="WriteEnd"/> with the same optional arguments.
+    /// </summary>
+    public static void WriteStart(
+        in MessagePackWriter writer,
+        in CommandEnvelope envelope,
+        int queueCount,
+        int prefetch = 0,
+        IReadOnlyList<string>? orderedBatchTypes = null
+    )
     {
-        envelope.WriteStart(writer, RequiredFields + (prefetch > 0 ? 1 : 0));
+        envelope.WriteStart(
+            writer,
+            RequiredFields
+                + (
+                    orderedBatchTypes is not null ? 2
+                    : prefetch > 0 ? 1
+                    : 0
+                )
+        );
         writer.WriteArrayHeader(queueCount);
     }
 
@@ -44,7 +64,8 @@ public ref struct LeaseCommand
         ReadOnlySpan<byte> worker,
         long pullAheadMs,
         long maxBytes,
-        int prefetch = 0
+        int prefetch = 0,
+        IReadOnlyList<string>? orderedBatchTypes = null
     )
     {
         writer.WriteInt64(maxJobs);
@@ -52,8 +73,13 @@ public ref struct LeaseCommand
         writer.WriteStringOrNil(worker);
         writer.WriteInt64(pullAheadMs);
         writer.WriteInt64(maxBytes);
-        if (prefetch > 0)
+        if (prefetch > 0 || orderedBatchTypes is not null)
             writer.WriteInt64(prefetch);
+        if (orderedBatchTypes is null)
+            return;
+        writer.WriteArrayHeader(orderedBatchTypes.Count);
+        foreach (string type in orderedBatchTypes)
+            writer.WriteString(type);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out LeaseCommand command)
@@ -80,7 +106,23 @@ public ref struct LeaseCommand
             && reader.TryReadDuration(out command.PullAheadMs)
             && reader.TryReadInt64(out command.MaxBytes)
             && (reader.TryReadAbsent(ref rest) || TryReadPrefetch(ref reader, command.MaxJobs, out command.Prefetch))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out command.OrderedBatchTypes))
             && reader.TryEndRecord(rest);
+    }
+
+    /// <summary>Returns whether <see cref="OrderedBatchTypes"/> has this type or <c>*</c>.</summary>
+    public readonly bool AllowsSequenceOf(scoped ReadOnlySpan<byte> type)
+    {
+        var reader = new MessagePackReader(OrderedBatchTypes);
+        if (!reader.TryReadArrayHeader(out _))
+            return false;
+        while (reader.TryReadString(out ReadOnlySpan<byte> listed))
+        {
+            if (listed.SequenceEqual(type) || listed.SequenceEqual("*"u8))
+                return true;
+        }
+
+        return false;
     }
 
     /// <summary>Prefetching is only a hint, so a malformed value does not invalidate the command.</summary>

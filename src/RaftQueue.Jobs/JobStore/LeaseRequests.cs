@@ -79,6 +79,29 @@ internal sealed class LeaseRequests(
         GrantFromAll(command, ref budget, isAhead: false);
         if (Granted.Count == 0 && command.PullAheadMs > 0)
             GrantFromAll(command, ref budget, isAhead: true);
+        else if (!command.OrderedBatchTypes.IsEmpty && _state.Gates.HasOrderedBatches)
+            GrantSuccessors(command, ref budget);
+    }
+
+    /// <summary>Extends the granted jobs to sequences. Each new job is appended, so the groups take turns.</summary>
+    private void GrantSuccessors(scoped in LeaseCommand command, scoped ref LeaseBudget budget)
+    {
+        int heads = Granted.Count;
+        for (int i = 0; i < Granted.Count && Granted.Count < command.MaxJobs && budget.Jobs > 0; i++)
+        {
+            JobRecord last = _jobs.Load(Granted[i].Slot);
+            QueueState queue = _queues.At(last.Queue);
+            if ((i < heads && !states.Sequences.MayBegin(queue, last, command)) || limits.LeasesLeft(queue) <= 0)
+                continue;
+            if (states.Sequences.SuccessorOf(queue, last) is not (> 0 and long slot))
+                continue;
+            JobRecord next = _jobs.Load(slot);
+            if (IsExpired(next) || current.IsClaimed(queue, slot, next) || !TryGrant(queue, slot, command, ref budget))
+                continue;
+            if (i < heads)
+                queue.Groups.KeepPosition(Granted[i].Slot, Groups.FirstTurn, _entry.Now);
+            queue.Groups.KeepPosition(slot, turn: next.Previous, sinceMs: next.Next);
+        }
     }
 
     private void GrantFromAll(scoped in LeaseCommand command, scoped ref LeaseBudget budget, bool isAhead)
@@ -303,9 +326,24 @@ internal sealed class LeaseRequests(
             long? timeoutMs = _jobs.Rare(job).TimeoutMs;
             if (record.BeginOptional(timeoutMs is not null))
                 writer.WriteInt64OrNil(timeoutMs);
+            if (record.BeginOptional(_state.Gates.HasOrderedBatches && BlocksOthers(job)))
+                writer.WriteBool(true);
         }
 
         return true;
+    }
+
+    /// <inheritdoc cref="GrantView.BlocksOthers"/>
+    private bool BlocksOthers(in JobRecord job)
+    {
+        QueueState queue = _queues.At(job.Queue);
+        if (job.Has(JobFlags.Grouped) && queue.Groups.FirstWaiting(states.Groups.GroupOf(job)) != 0)
+            return true;
+        return queue.Count(JobState.Ready) > 0
+            && (
+                QueueLimits.SlotsLeft(queue) <= 0
+                || ((job.IsLimited || queue.HasLimits) && !states.Limited.HasCapacity(job, starts: false))
+            );
     }
 
     /// <summary>

@@ -433,7 +433,8 @@ internal sealed class LeaseVerbs(
         bool expired = lease.Fence != 0 && job.Fence == lease.Fence && acceptsLateCall;
         bool mayBeUndone =
             job.State is JobState.Scheduled or JobState.Ready
-            || (job.State == JobState.Dead && end == LeaseEnd.Ack && !job.IsMoveInFlight);
+            || (job.State == JobState.Dead && end == LeaseEnd.Ack && !job.IsMoveInFlight)
+            || (expired && end == LeaseEnd.Ack && GroupSequences.IsMember(queue, lease.Slot, job));
         bool isExtend = end == LeaseEnd.None;
         isLate =
             expired

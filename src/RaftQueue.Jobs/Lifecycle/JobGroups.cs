@@ -86,14 +86,21 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     /// </summary>
     public void LeaveGroup(QueueState queue, long slot, ref JobRecord job)
     {
+        if (job.Has(JobFlags.Grouped))
+            queue.Groups.RemovePosition(slot);
         if (!job.Has(JobFlags.HasGroupSlot))
             return;
         long group = GroupOf(job);
+        ReleaseGroupSlot(queue, group, slot, ref job);
+        TryAdmitNext(queue, group);
+    }
+
+    public static void ReleaseGroupSlot(QueueState queue, long group, long slot, ref JobRecord job)
+    {
         queue.Groups.ReleaseSlot(group, job.Sequence, slot);
         job.Clear(JobFlags.HasGroupSlot);
         if (job.LastEnd == LeaseEnd.WaitHoldingGroup)
             job.LastEnd = LeaseEnd.Release;
-        TryAdmitNext(queue, group);
     }
 
     /// <summary>

@@ -21,12 +21,14 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
 
     private static ReadOnlySpan<byte> TimeoutText => "timeout"u8;
 
-    /// <summary>Leases a scheduled or ready job to a worker and saves it.</summary>
+    /// <summary>Leases a scheduled or ready job, or the next job of a sequence, to a worker and saves it.</summary>
     /// <param name="leaseMs">The lease duration, which is capped at the job's timeout.</param>
     /// <param name="worker">The worker's name.</param>
     /// <param name="leaseKey">The slot of the lease request's idempotency key, or 0 if there is none.</param>
     public void Grant(QueueState queue, long slot, ref JobRecord job, long leaseMs, ReadOnlySpan<byte> worker, long leaseKey)
     {
+        if (job.Fence != 0 && job.Has(JobFlags.HasGroupSlot) && _state.Gates.HasOrderedBatches)
+            _states.Sequences.InvalidateSuccessorTokens(queue, job);
         bool mayExpireAgain = job.Has(JobFlags.Expires) && !job.Has(JobFlags.HasBegun);
         long expiresAt = mayExpireAgain ? job.Time : 0L;
         // Acquire the permits first: removing the job from its wait list checks whether permits remain for the next job.

@@ -12,11 +12,14 @@ internal sealed class StateChanges : JobStorePart
         : base(state)
     {
         Groups = new JobGroups(state, this);
+        Sequences = new GroupSequences(state, Groups);
         Limited = new LimitedJobs(state);
         Turns = new GroupTurns(state, Limited);
     }
 
     public JobGroups Groups { get; }
+
+    public GroupSequences Sequences { get; }
 
     public LimitedJobs Limited { get; }
 
@@ -130,6 +133,8 @@ internal sealed class StateChanges : JobStorePart
             return;
         }
 
+        if (Sequences.TryReturn(queue, slot, ref job))
+            return;
         bool overtakes = queue.Scheduled.HasDue(_entry.Now) || queue.Retries.HasDue(_entry.Now);
         // A retry is always added to the queue's tree of pending retries first, even if it is due immediately, so that retries
         // with the same due time run in enqueue order.
@@ -155,6 +160,8 @@ internal sealed class StateChanges : JobStorePart
     /// <summary>Blocks the job until its dependencies are met or, if it is external, until it is completed.</summary>
     public void Await(QueueState queue, long slot, ref JobRecord job, bool isExternal = false)
     {
+        if (!job.Has(JobFlags.HasGroupSlot))
+            Groups.LeaveGroup(queue, slot, ref job); // Only a slot lets the member of a sequence keep its position meanwhile.
         job.State = JobState.Blocked;
         job.Reason = isExternal ? JobReason.External : JobReason.AwaitsDependencies;
         _jobs.PushBack(ref queue.Record.Dependent, slot, ref job);
@@ -232,8 +239,12 @@ internal sealed class StateChanges : JobStorePart
         Leave(queue, slot, ref job);
         JobGroups.AcquireGroupSlot(queue, group, slot, ref job);
         job.Version++;
+        // The member of a sequence continues the backoff of its failure, or the delay of its release.
+        bool isDelayedMember = queue.Groups.RemovePosition(slot) && job.RunAt > _entry.Now;
+        if (isDelayedMember && job.Attempt == 0)
+            job.Set(JobFlags.Returned);
         if (job.RunAt > _entry.Now)
-            Wait(queue, slot, ref job, retry: false);
+            Wait(queue, slot, ref job, retry: isDelayedMember && job.Attempt > 0);
         else
             MakeReady(queue, slot, ref job);
         _previousState = left;
@@ -245,6 +256,8 @@ internal sealed class StateChanges : JobStorePart
     /// </summary>
     public void Return(QueueState queue, long slot, ref JobRecord job)
     {
+        if (Sequences.TryReturn(queue, slot, ref job))
+            return;
         job.Set(JobFlags.Returned);
         if (job.IsLimited)
             Limited.Enter(queue, slot, ref job);

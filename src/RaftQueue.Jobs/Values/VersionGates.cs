@@ -8,6 +8,8 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public readonly record struct VersionGates(byte ClusterVersion)
 {
+    public const byte OrderedBatchesVersion = 3;
+
     /// <summary>
     /// Whether later jobs can trigger a permit reservation even if they need as many limits as the waiting job.
     /// </summary>
@@ -18,6 +20,9 @@ public readonly record struct VersionGates(byte ClusterVersion)
 
     /// <summary>Whether a move leaves an unfinished external job in its queue.</summary>
     public bool KeepsWaitingExternalJobs => ClusterVersion >= 3;
+
+    /// <summary>Whether a lease request can receive consecutive jobs of one group, and learns which jobs block others.</summary>
+    public bool HasOrderedBatches => ClusterVersion >= OrderedBatchesVersion;
 
     /// <summary>Whether an entry has set the version.</summary>
     public bool HasVersion => ClusterVersion != ClusterVersions.None;

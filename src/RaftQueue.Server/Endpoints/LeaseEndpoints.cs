@@ -1,9 +1,11 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using RaftQueue.Jobs;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Runtime;
+using RaftQueue.Server.Administration;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
@@ -25,6 +27,12 @@ internal static class LeaseEndpoints
         using var request = new LeaseRequest(context.Server.Limits, context.Scratch, context.Server.Shards, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
+        if (
+            request.UsesOrderedBatches
+            && await ClusterVersionCheck.RequireAsync(context, VersionGates.OrderedBatchesVersion, "orderedBatchTypes")
+                is { } tooOld
+        )
+            return tooOld;
         if (request.Finish?.Any(static verb => verb.Batch.HasDeadJobs) == true)
             RequestAudit.NoteDeadJobs(context);
         // While this node is stopping, send lease requests to another node. A request with an idempotency key is still served,

@@ -18,6 +18,7 @@ public sealed class BatchHandlerTests
         Queue = "q",
         Attempt = 1,
         MaxAttempts = 25,
+        Lease = new(),
     };
 
     private readonly ConcurrentQueue<int> _sizes = new();
@@ -77,12 +78,18 @@ public sealed class BatchHandlerTests
         using var stop = new CancellationTokenSource();
         using var cancel = new CancellationTokenSource();
         IReadOnlyList<int> handled = [];
-        var batcher = new JobBatcher<int>(OnlyWhenFull, (items, _) => Task.FromResult(handled = items));
+        var batcher = new JobBatcher<Item>(OnlyWhenFull, (items, _) =>
+            Task.FromResult(handled = [.. items.Select(item => item.Number)])
+        );
         var run = new RunningJob(FirstAttempt, "token") { FlushBatch = stop.Token };
-        Task[] runs = [batcher.RunAsync(1, run, cancel.Token), batcher.RunAsync(2, run, CancellationToken.None)];
+        Task[] runs =
+        [
+            batcher.RunAsync(new Item(1), run, cancel.Token),
+            batcher.RunAsync(new Item(2), run, CancellationToken.None),
+        ];
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => runs[0]);
-        Task third = batcher.RunAsync(3, run, CancellationToken.None);
+        Task third = batcher.RunAsync(new Item(3), run, CancellationToken.None);
         await stop.CancelAsync();
         await Task.WhenAll(runs[1], third).WaitAsync(TestTimeout);
         Assert.Equal([2, 3], handled);
@@ -94,13 +101,16 @@ public sealed class BatchHandlerTests
         using var first = new CancellationTokenSource();
         using var second = new CancellationTokenSource();
         var called = new TaskCompletionSource<CancellationToken>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var batcher = new JobBatcher<int>(OnlyWhenFull with { MaxSize = 2 }, (_, cancellationToken) =>
+        var batcher = new JobBatcher<Item>(OnlyWhenFull with { MaxSize = 2 }, (_, cancellationToken) =>
         {
             called.SetResult(cancellationToken);
             return Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
         });
         var run = new RunningJob(FirstAttempt, "token");
-        Task both = Task.WhenAll(batcher.RunAsync(1, run, first.Token), batcher.RunAsync(2, run, second.Token));
+        Task both = Task.WhenAll(
+            batcher.RunAsync(new Item(1), run, first.Token),
+            batcher.RunAsync(new Item(2), run, second.Token)
+        );
         CancellationToken token = await called.Task.WaitAsync(TestTimeout);
         await first.CancelAsync();
         Assert.False(token.IsCancellationRequested);
@@ -188,5 +198,10 @@ public sealed class BatchHandlerTests
 
             return Task.CompletedTask;
         }
+    }
+
+    private sealed record Item(int Number) : IBatchItem
+    {
+        public JobOutcome? Outcome { get; set; }
     }
 }

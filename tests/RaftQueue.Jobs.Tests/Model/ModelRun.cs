@@ -270,8 +270,9 @@ public sealed partial class ModelRun : IDisposable
         long pullAhead = choices.OneIn(2) ? 1000 : 0;
         (int, int)? key = choices.OneIn(6) ? (choices.Below(2), choices.Below(5) / 4) : null;
         int prefetch = worker == "w2" ? 3 : 0;
-        byte[] body = Bodies.Lease(queues, max, leaseMs, worker, pullAhead, 8 << 20, key, prefetch);
-        Add(CommandType.Lease, body, () => _model.Lease(queues, max, leaseMs, worker, pullAhead, key, prefetch));
+        string[]? types = pullAhead == 0 && leaseMs != 1000 ? ["*"] : null;
+        byte[] body = Bodies.Lease(queues, max, leaseMs, worker, pullAhead, 8 << 20, key, prefetch, types);
+        Add(CommandType.Lease, body, () => _model.Lease(queues, max, leaseMs, worker, pullAhead, key, prefetch, types));
     }
 
     private void Cancel(Choices choices)

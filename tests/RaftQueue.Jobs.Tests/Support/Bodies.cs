@@ -32,12 +32,13 @@ public static class Bodies
         long pullAheadMs = 0,
         long maxBytes = 8 << 20,
         (int Key, int Body)? idempotency = null,
-        int prefetch = 0
+        int prefetch = 0,
+        string[]? orderedBatchTypes = null
     ) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
             {
-                LeaseCommand.WriteStart(writer, Envelope(idempotency), queues.Count, prefetch);
+                LeaseCommand.WriteStart(writer, Envelope(idempotency), queues.Count, prefetch, orderedBatchTypes);
                 foreach (string queue in queues)
                     writer.WriteString(queue);
                 LeaseCommand.WriteEnd(
@@ -47,7 +48,8 @@ public static class Bodies
                     Encoding.UTF8.GetBytes(worker ?? ""),
                     pullAheadMs,
                     maxBytes,
-                    prefetch
+                    prefetch,
+                    orderedBatchTypes
                 );
             }
         );

@@ -5,10 +5,15 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from ._invocation import Invocation, Invoker
+from ._leasing.sequences import JobSequence
 from ._leasing.suspects import is_suspect
+from ._outcomes import UNHANDLED
 from ._running_job import Batch, RunningJob
 
 BatchFunction = Callable[[Sequence[RunningJob]], Any]
+
+# A batch that keeps other jobs from being leased waits only for the jobs that are already on their way.
+_BLOCKING_WAIT_SECONDS = 0.01
 
 
 class BatchHandler:
@@ -22,6 +27,7 @@ class BatchHandler:
         self._function = function
         self._max_wait_seconds = max_wait_seconds
         self._open: Batch | None = None
+        self._blocking_timer: asyncio.TimerHandle | None = None
 
     def start(self, invoker: Invoker, all_handlers: Sequence["BatchHandler"], concurrency: int) -> None:
         self._invoker = invoker
@@ -36,18 +42,10 @@ class BatchHandler:
 
     async def handle(self, job: RunningJob) -> Any:
         job._run = None  # Suspending one job would unwind the call for all of them.
-        # Jobs that failed together tend to be retried together, so one bad job could otherwise use up the attempts of the others.
-        is_alone = job.failures > 0 and (job.failures + 1 >= job.max_attempts or is_suspect(job.raw))
-        batch = Batch() if is_alone else self._open or self._open_batch()
         token = job.raw["lease"]["token"]
-        batch.jobs[token] = job
-        job._batch = batch
-        if is_alone:
-            self._run(batch)
-        elif len(batch.jobs) >= self.max_size:
-            self._call()
-        elif sum(map(BatchHandler._waiting_jobs, self._all_handlers)) >= self._concurrency:
-            max(self._all_handlers, key=BatchHandler._waiting_jobs)._call()  # No batch can grow until a slot is free.
+        if job._sequence and list(job._sequence.arrivals).index(job.id) >= self.max_size:
+            return UNHANDLED  # Waiting for the call would keep its slot from other groups.
+        batch = self._join_sequence(job, job._sequence) if job._sequence else self._join(job, token)
         try:
             await batch.ended.wait()
         except asyncio.CancelledError:
@@ -60,10 +58,40 @@ class BatchHandler:
             await batch.ended.wait()
         finally:
             job._batch = None
+        if job._sequence and token not in batch.entries:
+            return UNHANDLED
         entry, traceback = batch.entries.get(token) or (asyncio.CancelledError(), None)
         if isinstance(entry, BaseException):
             raise entry.with_traceback(traceback)  # Jobs can share an exception, whose traceback would grow with each of them.
         return entry
+
+    def _join(self, job: RunningJob, token: str) -> Batch:
+        # Jobs that failed together tend to be retried together, so one bad job could otherwise use up the attempts of the others.
+        is_alone = job.failures > 0 and (job.failures + 1 >= job.max_attempts or is_suspect(job.raw))
+        batch = job._batch = Batch() if is_alone else self._open or self._open_batch()
+        batch.jobs[token] = job
+        if is_alone:
+            self._run(batch)
+            return batch
+        if self._blocking_timer:
+            self._blocking_timer.cancel()
+        if self._blocking_timer or job.raw["lease"].get("blocksOthers"):
+            self._blocking_timer = self._invoker.loop.call_later(_BLOCKING_WAIT_SECONDS, self._call)
+        if len(batch.jobs) >= self.max_size:
+            self._call()
+        elif sum(map(BatchHandler._waiting_jobs, self._all_handlers)) >= self._concurrency:
+            max(self._all_handlers, key=BatchHandler._waiting_jobs)._call()  # No batch can grow until a slot is free.
+        return batch
+
+    def _join_sequence(self, job: RunningJob, sequence: JobSequence) -> Batch:
+        async def call() -> None:
+            sequence.batch.jobs = {each.raw["lease"]["token"]: each for each in await sequence.collect(self.max_size)}
+            self._run(sequence.batch)
+
+        job._batch = sequence.batch
+        sequence.arrive(job.id, job)
+        sequence.collector = sequence.collector or self._invoker.loop.create_task(call())
+        return sequence.batch
 
     def _waiting_jobs(self) -> int:
         return len(self._open.jobs) if self._open else 0
@@ -80,7 +108,9 @@ class BatchHandler:
             self._open = None
 
     def _call(self) -> None:
-        batch, self._open = self._open, None
+        if self._blocking_timer:
+            self._blocking_timer.cancel()
+        batch, self._open, self._blocking_timer = self._open, None, None
         if batch is not None:
             self._timer.cancel()
             self._run(batch)

@@ -13,7 +13,7 @@ from ._errors import RaftQueueError, RequestFailedError
 from ._models import Json
 
 _MAX_ITEMS = 1000
-_MAX_BYTES = 7 << 20
+_MAX_BYTES = 1_000_000  # A default nginx accepts 1 MiB.
 _MAX_WAIT_SECONDS = 1.0
 
 _Call = tuple[bytes, asyncio.Future[Json]]

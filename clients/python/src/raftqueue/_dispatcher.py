@@ -11,6 +11,7 @@ from ._leasing import active_jobs, suspects
 from ._leasing.lease_api import LeaseApi
 from ._leasing.pending_outcomes import PendingOutcomes
 from ._leasing.prefetch import Prefetch
+from ._leasing.sequences import JobSequence, sequences_of
 from ._logs import LogCapture, logger
 from ._models import Json
 from ._process.green_threads import patching_error
@@ -57,6 +58,7 @@ class Dispatcher:
         self._running = 0
         self._waiting: deque[Json] = deque()
         self._received_at = 0.0
+        self._sequences: dict[str, JobSequence] = {}  # Those of the last response, by job id.
         self._deadline: asyncio.TimerHandle | None = None
         self._started_since_response = 0
         self._started_in_turn = 0
@@ -93,9 +95,10 @@ class Dispatcher:
     def is_drained(self) -> bool:
         return all(run.lost or run.is_stuck for run in self._runs)
 
-    def accept(self, jobs: list[Json], prefetched: list[Json], *, is_stale: bool) -> None:
+    def accept(self, jobs: list[Json], prefetched: list[Json], *, is_stale: bool, ordered_types: list[str]) -> None:
         """Takes the jobs of a response. Only the prefetched ones may wait."""
         self._received_at = time.monotonic()
+        self._sequences = sequences_of(jobs + prefetched, ordered_types) if ordered_types else {}
         for data in jobs:
             self._start(data)
         if prefetched:
@@ -212,6 +215,8 @@ class Dispatcher:
     def _new_run(self, data: Json) -> JobRun:
         run = JobRun(self.api, self._invoker, self, data, self._received_at)
         self._runs.add(run)
+        if self._sequences:
+            run.job._sequence = self._sequences.get(run.job.id)
         return run
 
     def _start(self, data: Json) -> None:

@@ -259,6 +259,8 @@ class JobRun:
             finally:
                 self._observer.on_finished(self, failure)
 
+        if self.job._sequence:
+            self.job._sequence.arrive(self.job.id, None)
         self._reporter = self._invoker.loop.create_task(report())
 
     async def _conclude(self, value: object, error: BaseException | None) -> None:

@@ -114,3 +114,12 @@ def retry_fields(error: BaseException) -> Json:
         if isinstance(error, RetryError):
             return {"delayMs": max(0, error._delay_ms or 0)}
     return {}
+
+
+UNHANDLED = Snooze(0)
+"""The entry of a job that an ordered batch handler has not reached."""
+UNHANDLED._fields = {"reason": "The job's ordered batch ended before it."}
+
+
+def is_success(entry: object) -> bool:
+    return not isinstance(entry, BaseException | Snooze)

@@ -16,6 +16,7 @@ from ._middleware.enqueuing import defer, enqueuing
 from ._middleware.middleware import Middleware
 from ._models import Dependency, Job, Json, job_fields
 from ._options import ENCODING_ERRORS, Duration, JobOptions, NewJob, encode
+from ._outcomes import UNHANDLED, is_success
 from ._resuming.cursor import Cursor
 from ._resuming.resumable_run import ResumableRun, return_error
 from ._resuming.run_control import Run
@@ -50,6 +51,9 @@ class RunningJob(Job, StepMethods):
     _batch: "Batch | None" = None
     _batch_context: contextvars.Context | None = None
     _has_discarded_progress = False
+
+    _sequence: Any = None  # A `JobSequence`, whose module imports this one.
+    _is_reported_success = False
 
     def __init__(self, data: Json) -> None:
         super().__init__(**job_fields(data))
@@ -323,7 +327,11 @@ class Batch:
         return not all(job.cancelled for job in self.jobs.values())
 
     def end(self, ending: Ending) -> None:
-        for token, entry in zip(self.jobs, batch_entries(ending, len(self.jobs)), strict=True):
+        is_undone = False
+        for (token, job), reported in zip(self.jobs.items(), batch_entries(ending, len(self.jobs)), strict=True):
+            # If a job of an ordered batch runs again despite its success, the next must follow it: an ack would leave A B A.
+            entry = UNHANDLED if is_undone and is_success(reported) else reported
+            is_undone |= job._is_reported_success and (not is_success(entry) or (job.cancelled and not job.cancel_requested))
             self.entries[token] = entry, native_field(entry, "__traceback__")
         self.ended.set()
 

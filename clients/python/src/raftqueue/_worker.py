@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import itertools
 import logging
 import math
 import os
@@ -16,7 +17,7 @@ from ._invocation import Invoker
 from ._job_run import Handler
 from ._leasing.lease_loop import LeaseLoop
 from ._logs import LogCapture, log_to_standard_error, logger
-from ._middleware.handling import wrap_batch_function, wrap_handler
+from ._middleware.handling import allow_stopping, wrap_batch_function, wrap_handler
 from ._middleware.isolation import isolate_permanent_errors
 from ._middleware.middleware import Middleware, checked
 from ._options import Duration, milliseconds, seconds, without_none
@@ -103,6 +104,7 @@ class Worker:
         self._capture = None if job_log_level is None else LogCapture(job_log_level)
         self._middleware = checked(middleware)
         self._handlers: Handlers = {queue: {} for queue in self._queues}
+        self._ordered: set[tuple[str, str | None]] = set()  # The queues and types of the ordered batch handlers.
         self._batch_handlers: list[BatchHandler] = []
         self._loop: asyncio.AbstractEventLoop | None = None
         self._state = WorkerState()
@@ -127,13 +129,21 @@ class Worker:
 
         def register(function: _H) -> _H:
             _refuse_task(function)
+            if self._ordered and self._loop is not None:
+                raise RuntimeError("A worker with an ordered batch handler needs all its handlers before it runs.")
             self._register(queues, job_type, wrap_handler(function, self._middleware))
             return function
 
         return register
 
     def batch_handler(
-        self, job_type: str | None = None, *, queue: str | None = None, max_size: int = 100, max_wait: Duration = 1
+        self,
+        job_type: str | None = None,
+        *,
+        queue: str | None = None,
+        max_size: int = 100,
+        max_wait: Duration = 1,
+        ordered: bool = False,
     ) -> Callable[[_B], _B]:
         """Like `handler`, but the function receives a sequence of jobs.
 
@@ -141,6 +151,10 @@ class Worker:
         returns None if all jobs succeeded, or a list with one entry for each job: an exception fails that job, and anything
         else is treated as a handler's return value. If it raises an exception, all jobs of the call fail. After a
         `PermanentError`, however, it is called again for each job alone.
+
+        With `ordered`, each call receives consecutive jobs of one group, in order and without waiting for more. The function
+        must stop at the first job that fails, and return the entries up to its exception. The remaining jobs are released.
+        Jobs without a group are batched as usual.
         """
         queues = self._queues_for(job_type, queue)
         if not isinstance(max_size, int) or max_size < 1 or not 0 <= seconds(max_wait) < math.inf:
@@ -148,14 +162,19 @@ class Worker:
         if self._chosen_concurrency is not None and self._chosen_concurrency < max_size:
             raise ValueError(f"Each job of a batch occupies a slot, so the concurrency must be at least max_size ({max_size}).")
 
+        if ordered and self._request.get("pullAheadMs"):
+            raise ValueError("pull_ahead cannot be combined with an ordered batch handler.")
+
         def register(function: _B) -> _B:
             _refuse_task(function)
             if self._loop is not None:
                 raise RuntimeError("A batch handler must be registered before the worker runs.")
-            wrapped = wrap_batch_function(isolate_permanent_errors(function), self._middleware)
+            stoppable: BatchFunction = allow_stopping(function) if ordered else function
+            wrapped = wrap_batch_function(isolate_permanent_errors(stoppable, ordered=ordered), self._middleware)
             batches = BatchHandler(wrapped, max_size, seconds(max_wait))
             self._register(queues, job_type, batches.handle)
             self._batch_handlers.append(batches)
+            self._ordered |= {(queue, job_type) for queue in queues if ordered}
             return function
 
         return register
@@ -246,14 +265,25 @@ class Worker:
             logger.info("Stopping. Running jobs have %g seconds to finish.", self._grace_seconds)
             self.stop()
 
+    def _ordered_types(self) -> list[str]:
+        """Returns the types that may be leased in sequences, from any queue. An ordinary handler must never receive one."""
+        if all((queue, each) in self._ordered for queue, handlers in self._handlers.items() for each in handlers):
+            return ["*"]
+        types = sorted({each or "*" for _, each in self._ordered})
+        for (queue, handlers), each in itertools.product(self._handlers.items(), types):
+            if each == "*" or ((queue, each) not in self._ordered and (each in handlers or "*" in handlers)):
+                raise ValueError("Beside other handlers, an ordered batch handler needs a job type that none of them receives.")
+        return types
+
     async def _serve(self) -> None:
         state, concurrency = self._state, self._concurrency
+        request = self._request | ({"orderedBatchTypes": self._ordered_types()} if self._ordered else {})
         transport = BackgroundTransport(self._cluster, timeout_seconds=None, retry_seconds=0)
         invoker = Invoker(concurrency)
         dispatcher = Dispatcher(
             transport, invoker, state, self._watchdog, self._handlers, self._capture, concurrency, self._max_prefetch
         )
-        leases = LeaseLoop(dispatcher, state, {"worker": f"{socket.gethostname()}-{os.getpid()}", **self._request})
+        leases = LeaseLoop(dispatcher, state, {"worker": f"{socket.gethostname()}-{os.getpid()}", **request})
         for batches in self._batch_handlers:
             batches.start(invoker, self._batch_handlers, concurrency)
         if self._capture:

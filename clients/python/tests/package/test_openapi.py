@@ -121,9 +121,9 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
     def test_the_messages_of_the_worker_have_no_new_fields(self):
         """The worker handles these messages as plain dictionaries, so all their fields are listed."""
         for path, fields in {
-            "LeaseRequest": "queues maxJobs leaseMs waitMs worker pullAheadMs prefetch finish",
+            "LeaseRequest": "queues maxJobs leaseMs waitMs worker pullAheadMs prefetch finish orderedBatchTypes",
             "LeaseResult": "jobs results retryAfterMs",
-            "LeasedJob.lease": "token fence expiresAt remainingMs timeoutMs",
+            "LeasedJob.lease": "token fence expiresAt remainingMs timeoutMs blocksOthers",
             "Ack": "token result logs then",
             "Nack": "token error delayMs dead logs then thenOnlyIfDead resumeState resumeSequence progressed",
             "Extends.extends": "token leaseMs progress logs resumeState resumeSequence progressed",

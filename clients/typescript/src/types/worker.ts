@@ -34,6 +34,12 @@ export interface BatchOptions {
   maxSize?: number;
   /** How long the first job of a batch waits for more jobs. Default: 1,000. */
   maxWaitMs?: number;
+  /**
+   * Whether each call receives consecutive jobs of one group, in order and without waiting for more. The function must stop at
+   * the first job that fails, and return the entries up to its error. The remaining jobs are released. Steps, waits and
+   * `pullAheadMs` are rejected. Jobs without a group are batched as usual. Default: false.
+   */
+  ordered?: boolean;
 }
 
 /** The job that a handler is running. Its functions can be destructured. */

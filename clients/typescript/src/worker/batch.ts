@@ -1,5 +1,6 @@
 import { detached } from "../async-context.js";
 import { after, onAbort } from "../async.js";
+import { JobInterruptedError, PermanentError } from "../errors.js";
 import { requireAtLeast, requireInteger } from "../settings.js";
 import type { BatchFunction, BatchOptions, RunningJob } from "../types/worker.js";
 import { describeError } from "./logging.js";
@@ -8,8 +9,21 @@ import { isSuspect } from "./suspects.js";
 
 export const RESTART = Symbol("restart");
 export const ON_ABANDONED = Symbol("onAbandoned");
+export const BLOCKS_OTHERS = Symbol("blocksOthers");
+export const IS_SNOOZED = Symbol("isSnoozed");
+
+/** Ends the run of a job that an ordered handler has not reached. Middleware sees an interruption, and not a failure. */
+export const NOT_REACHED = new JobInterruptedError("retrying");
+
+/** A batch that keeps other jobs from being leased waits only for the jobs that are already on their way. */
+const BLOCKING_WAIT_MS = 10;
+
+const RESUMING_METHODS = ["step", "sleep", "cursor", "waitForJobs", "createExternal", "waitForEvent"];
+const WITHOUT_STEPS = Object.fromEntries(RESUMING_METHODS.map((name) => [name, rejectStep]));
 
 export interface BatchJob extends RunningJob {
+  [BLOCKS_OTHERS]?: boolean;
+  [IS_SNOOZED](): boolean;
   /** Discards the call that threw `error`, and returns the job for another one. Rejects if the job's outcome is decided. */
   [RESTART](error: unknown): Promise<RunningJob>;
   /** Reports that the call will never end, because it was stopped in an endless retry loop around a step of this job. */
@@ -20,23 +34,28 @@ export interface BatchJob extends RunningJob {
 export class BatchHandler<Entry = any, Jobs = any> {
   readonly maxSize: number;
   readonly maxWaitMs: number;
+  readonly ordered: boolean;
   readonly #handle: BatchFunction<Entry, Jobs>;
 
-  constructor(handle: BatchFunction<Entry, Jobs>, { maxSize = 100, maxWaitMs = 1_000 }: BatchOptions) {
+  constructor(handle: BatchFunction<Entry, Jobs>, { maxSize = 100, maxWaitMs = 1_000, ordered = false }: BatchOptions) {
     if (typeof handle !== "function") throw new TypeError("The first argument of batchHandler is not a function.");
+    if (typeof ordered !== "boolean") throw new TypeError("ordered must be true or false.");
     this.#handle = handle;
+    this.ordered = ordered;
     this.maxSize = requireInteger("maxSize", maxSize, 1);
     this.maxWaitMs = requireAtLeast("maxWaitMs", maxWaitMs, 0);
   }
 
-  /** Calls the function, and returns one entry per job: its result, or the error that fails it. */
+  /** Calls the function, and returns one entry per job: its result, or the error that fails it. If `ordered`, fewer. */
   readonly run = async (jobs: readonly RunningJob<Entry, Jobs>[]): Promise<readonly unknown[]> => {
+    if (this.ordered) for (const job of jobs) Object.assign(job, WITHOUT_STEPS);
     // Outcomes are matched by position, so the function must not reorder the jobs.
     const outcomes: unknown = await this.#handle.call(undefined, Object.freeze([...jobs]));
     if (outcomes === undefined) return jobs.map(() => undefined);
     const entries = Array.isArray(outcomes) ? await Promise.allSettled(outcomes) : undefined;
     // The first pass unwraps the entries of the call above, and the second those that the function returned.
-    if (entries?.length === jobs.length) return entries.map(unwrap).map(unwrap);
+    if (entries && (entries.length === jobs.length || (this.ordered && entries.length > 0 && entries.length < jobs.length)))
+      return entries.map(unwrap).map(unwrap);
     const actual = Array.isArray(outcomes) ? `an array of length ${outcomes.length}` : "another value";
     throw new TypeError(`A batch handler must return nothing or an array of length ${jobs.length}, but returned ${actual}.`);
   };
@@ -55,23 +74,23 @@ export function batchHandler<Entry = any, Jobs = any>(
   return new BatchHandler(handle, options);
 }
 
-interface Member {
+export interface Member {
   job: RunningJob;
   resolve(result: unknown): void;
   reject(error: unknown): void;
-  unsubscribe(): void;
 }
 
 /** The jobs of one worker that wait for the next call of a batch handler. Each keeps its own slot, lease and outcome. */
 export class OpenBatch {
-  readonly #handler: BatchHandler;
+  readonly handler: BatchHandler;
   readonly #stopping: AbortSignal;
-  readonly #members = new Set<Member>();
+  readonly #members = new Set<Member & { unsubscribe(): void }>();
   readonly #onJoined: () => void;
   #cancelTimer: (() => void) | undefined;
+  #cancelBlockingTimer: (() => void) | undefined;
 
   constructor(handler: BatchHandler, stopping: AbortSignal, onJoined: () => void) {
-    this.#handler = handler;
+    this.handler = handler;
     this.#stopping = stopping;
     this.#onJoined = onJoined;
     onAbort(stopping, () => void this.call());
@@ -88,7 +107,7 @@ export class OpenBatch {
       job.signal.throwIfAborted();
       // Jobs that failed together tend to be retried together, so one bad job could otherwise use up the attempts of the others.
       const isLastRetry = job.failures > 0 && job.failures + 1 >= job.maxAttempts;
-      if (isLastRetry || isSuspect(job)) return void this.#run([{ job, resolve, reject }]);
+      if (isLastRetry || isSuspect(job)) return void this.run([{ job, resolve, reject }]);
       const unsubscribe = onAbort(job.signal, () => {
         this.#members.delete(member);
         if (this.#members.size === 0) this.#cancelTimer?.();
@@ -96,42 +115,60 @@ export class OpenBatch {
       });
       const member = { job, resolve, reject, unsubscribe };
       this.#members.add(member);
-      if (this.#members.size === this.#handler.maxSize || this.#stopping.aborted) void this.call();
-      else if (this.#members.size === 1) this.#cancelTimer = after(this.#handler.maxWaitMs, () => void this.call());
+      if (this.#cancelBlockingTimer || (job as BatchJob)[BLOCKS_OTHERS]) {
+        this.#cancelBlockingTimer?.();
+        this.#cancelBlockingTimer = after(BLOCKING_WAIT_MS, () => void this.call());
+      }
+      if (this.#members.size === this.handler.maxSize || this.#stopping.aborted) void this.call();
+      else if (this.#members.size === 1) this.#cancelTimer = after(this.handler.maxWaitMs, () => void this.call());
       this.#onJoined();
     });
 
   async call(): Promise<void> {
+    this.#cancelBlockingTimer?.();
+    this.#cancelBlockingTimer = undefined;
     const members = [...this.#members];
     if (members.length === 0) return;
     this.#members.clear();
     this.#cancelTimer?.();
     for (const member of members) member.unsubscribe();
-    await this.#run(members);
+    await this.run(members);
   }
 
-  async #run(members: Omit<Member, "unsubscribe">[]): Promise<void> {
+  /** Calls the handler. Returns whether the first job is finished, so that the next job of its group may run. */
+  async run(members: Member[]): Promise<boolean> {
     try {
       const outcomes = await new Promise<readonly unknown[]>((resolve, reject) => {
         for (const { job } of members) (job as BatchJob)[ON_ABANDONED](reject);
-        detached(() => this.#handler.run(members.map(({ job }) => job))).then(resolve, reject);
+        detached(() => this.handler.run(members.map(({ job }) => job))).then(resolve, reject);
       });
-      members.forEach(({ resolve, reject }, i) => (isError(outcomes[i]) ? reject : resolve)(outcomes[i]));
+      outcomes.forEach((outcome, i) => members[i]![isError(outcome) ? "reject" : "resolve"](outcome));
+      for (const { reject } of members.slice(outcomes.length)) reject(NOT_REACHED);
+      return isError(outcomes[0]) ? isPermanent(outcomes[0]) : !(members[0]!.job as BatchJob)[IS_SNOOZED]();
     } catch (error) {
       if (isPermanent(error) && members.length > 1) await this.#runEachAlone(members, error);
       else for (const { reject } of members) reject(error);
+      return isPermanent(error);
     }
   }
 
   /** A permanent error does not identify its job, and must not make the others dead. */
-  async #runEachAlone(members: Omit<Member, "unsubscribe">[], error: unknown): Promise<void> {
+  async #runEachAlone(members: Member[], error: unknown): Promise<void> {
     const jobs = await Promise.all(members.map(({ job, reject }) => (job as BatchJob)[RESTART](error).catch(reject)));
+    let hasStopped = false;
     for (const [i, { resolve, reject }] of members.entries()) {
       const job = jobs[i];
-      if (job?.signal.aborted) reject(job.signal.reason);
-      else if (job) await this.#run([{ job, resolve, reject }]);
+      let isFinished = false;
+      if (hasStopped) reject(NOT_REACHED);
+      else if (job?.signal.aborted) reject(job.signal.reason);
+      else if (job) isFinished = await this.run([{ job, resolve, reject }]);
+      hasStopped = this.handler.ordered && !isFinished;
     }
   }
+}
+
+function rejectStep(): never {
+  throw new PermanentError("Steps, cursors and waits are not available in an ordered batch handler.");
 }
 
 /** Converts an entry of `Promise.allSettled` to its result or its error, and returns any other value unchanged. */

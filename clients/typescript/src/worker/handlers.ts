@@ -5,11 +5,15 @@ import { BatchHandler, OpenBatch } from "./batch.js";
 import type { LeasedJob } from "./leases.js";
 import { about } from "./logging.js";
 import { isState } from "./resume/state.js";
+import { Sequence } from "./sequence.js";
 
 /** The handlers of one worker. */
 export class HandlerTable {
   /** The number of slots. */
   readonly concurrency: number;
+  /** The types that may be leased in sequences. An ordinary handler must never receive one. */
+  readonly orderedBatchTypes: string[] | undefined;
+  readonly #orderedBatches = new Map<Handler | undefined, OpenBatch>();
 
   /** A map has no inherited entries, so a job of type `constructor` finds no handler in it. */
   readonly #byType = new Map<string, Handler>();
@@ -31,14 +35,40 @@ export class HandlerTable {
       }
     }
     if (this.#byType.size === 0) throw new TypeError("handlers must be an object with a function for at least one job type.");
+    for (const batch of batches.values()) if (batch.handler.ordered) this.#orderedBatches.set(batch.join, batch);
+    const ordered = [...this.#byType.keys()].filter((type) => this.#orderedBatches.has(this.#byType.get(type)));
+    if (ordered.length === this.#byType.size) this.orderedBatchTypes = ["*"];
+    else if (ordered.includes("*"))
+      throw new TypeError('An ordered handler for "*" cannot share a worker with ordinary handlers.');
+    else if (ordered.length > 0) this.orderedBatchTypes = ordered;
     const batchSizes = [...batches.keys()].map(({ maxSize }) => maxSize);
     this.concurrency = resolveConcurrency(concurrency, batchSizes);
     this.#logger = logger;
   }
 
+  /** Assigns each job of a response that has a group and an ordered handler to a sequence. */
+  sequencesOf(jobs: LeasedJob[]): Map<LeasedJob, Sequence> {
+    const byJob = new Map<LeasedJob, Sequence>();
+    const byGroup = new Map<string, Sequence>();
+    for (const job of jobs) {
+      const batch = job.group === undefined ? undefined : this.#orderedBatches.get(this.#handlerOf(job.type));
+      if (!batch) continue;
+      // A job that has failed before runs alone, also if its group's concurrency has put it beside others.
+      const key = job.attempt > 1 ? job.id : JSON.stringify([job.queue, job.group, job.type]);
+      const sequence = byGroup.get(key) ?? new Sequence(batch);
+      sequence.add(job);
+      byGroup.set(key, sequence);
+      byJob.set(job, sequence);
+    }
+    return byJob;
+  }
+
   /** Returns nothing if the job's type or the format of its state is unknown. */
   find({ type, resumeState }: LeasedJob): Handler | undefined {
-    if (isUnknownState(resumeState)) return undefined;
+    return isUnknownState(resumeState) ? undefined : this.#handlerOf(type);
+  }
+
+  #handlerOf(type: string | undefined): Handler | undefined {
     if (type !== undefined) return this.#byType.get(type) ?? this.#byType.get("*");
     return this.#byType.size === 1 ? this.#byType.values().next().value : this.#byType.get("*");
   }

@@ -5,7 +5,7 @@ import type { Handler, RunningJob } from "../types/worker.js";
 import { copyValue } from "../values.js";
 import { decodePayload, truncate } from "../wire.js";
 import { addAttempt, removeAttempt } from "./active-attempts.js";
-import { ON_ABANDONED, RESTART, type BatchJob } from "./batch.js";
+import { BLOCKS_OTHERS, IS_SNOOZED, NOT_REACHED, ON_ABANDONED, RESTART, type BatchJob } from "./batch.js";
 import type { WorkerContext } from "./context.js";
 import { HandlerCall } from "./handler-call.js";
 import { LeaseKeeper } from "./lease-keeper.js";
@@ -23,8 +23,10 @@ import {
   SHUTDOWN_REASON,
   SNOOZE_REASON,
   subjectOf,
+  UNHANDLED,
   type Outcome,
 } from "./outcome-action.js";
+import type { Sequence } from "./sequence.js";
 import { snapshotResult } from "./results.js";
 import { tolerateUnhandled } from "./resume/unhandled.js";
 import { isPermanent } from "./resume/step-errors.js";
@@ -78,7 +80,7 @@ export class JobRun {
   }
 
   /** Runs the handler once `ready` resolves, and reports its outcome. In between, it calls `onEnded`. */
-  async run(handler: Handler, onEnded: () => void, ready?: Promise<void>): Promise<void> {
+  async run(handler: Handler, onEnded: () => void, ready?: Promise<void>, sequence?: Sequence): Promise<void> {
     this.#cleanups.push(onAbort(this.#worker.aborting, () => this.#abort("shutdown")));
     this.#keeper.start();
     let outcome = SHUTDOWN;
@@ -87,6 +89,7 @@ export class JobRun {
       outcome = await Promise.race([this.#handling, this.#abandoned.promise]);
     } finally {
       this.#handling = undefined;
+      if (sequence) outcome = await sequence.conclude(this.#job, outcome, this.#keeper.isLost);
       for (const cleanup of this.#cleanups) cleanup();
       this.#call.resumable?.finish();
       onEnded();
@@ -190,6 +193,7 @@ export class JobRun {
 
   #outcomeOf(error: unknown): Outcome {
     if (this.#isCancelRequested) return CANCELLED;
+    if (error === NOT_REACHED) return UNHANDLED;
     if (error instanceof JobInterruptedError && error.code === "waiting") return this.#waitingRelease();
     if (error instanceof JobInterruptedError && error.code === "retrying") return BATCH_INTERRUPTED;
     if (!this.#isFailure(error)) return SHUTDOWN;
@@ -214,6 +218,8 @@ export class JobRun {
       signal: this.#controller.signal,
       setProgress: (progress) => this.#setProgress(progress),
       log: (message, level = "info") => this.#keeper.logs.add(String(message), truncate(String(level), 32)),
+      [BLOCKS_OTHERS]: lease.blocksOthers,
+      [IS_SNOOZED]: () => this.#call.snoozeMs !== undefined,
       [ON_ABANDONED]: (callback) => void this.#onHandlerAbandoned.push(callback),
       [RESTART]: async (error) => (this.#call = await this.#call.restart(error)).attach({ ...job }),
     };

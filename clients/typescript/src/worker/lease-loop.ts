@@ -22,6 +22,9 @@ const PARTIAL_WAIT_MS = 1_000;
 /** How long the worker does not prefetch after a request has exceeded a node's `Limits:LeaseJobs`. */
 const PREFETCH_PAUSE_MS = 60_000;
 
+/** How long the worker does not ask for ordered batches after a cluster of an earlier version has rejected them. */
+const SEQUENCE_PAUSE_MS = 60_000;
+
 /** Giving up a request also gives up its key, and with it any jobs that it was granted. */
 const PROBE = { body: '{"queues":[]}', isCostly: true };
 
@@ -41,6 +44,7 @@ export interface Demand {
   maxJobs: number;
   prefetch?: number;
   pullAheadMs?: number;
+  orderedBatchTypes?: string[];
   finish?: Finish;
 }
 
@@ -55,11 +59,16 @@ export class LeaseLoop {
   readonly #options: LeaseLoopOptions;
   #spansShards = false;
   #prefetchResumesAt: number;
+  #sequencesResumeAt = 0;
 
   constructor(options: LeaseLoopOptions) {
     this.#options = options;
     const isWeighted = options.request.queues.some((queue) => typeof queue !== "string");
     this.#prefetchResumesAt = isWeighted ? Infinity : 0;
+  }
+
+  get mayLeaseSequences(): boolean {
+    return performance.now() >= this.#sequencesResumeAt;
   }
 
   /** Whether the cluster is expected to accept a request with `prefetch`. */
@@ -90,11 +99,16 @@ export class LeaseLoop {
         if (!(error instanceof RequestError)) throw error;
         const rejects = (field: string) => error.errors.some(({ pointer }) => pointer === field);
         if (rejects("/prefetch")) this.#prefetchResumesAt = performance.now() + PREFETCH_PAUSE_MS;
+        if (demand.orderedBatchTypes && (error.code === "upgrade_required" || rejects("/orderedBatchTypes"))) {
+          this.#sequencesResumeAt = performance.now() + SEQUENCE_PAUSE_MS;
+          logger.warn(`Ordered batches have one job each for now. ${error.message}`, { error });
+          return [];
+        }
         // One outcome can cause any final response, including a proxy's 413. A 429 must not lose an earlier grant.
         const { status = 0 } = error;
         const isFinal = (status >= 400 && status < 500 && !(status === 429 && mayHaveGrant)) || status === 501;
         if (error.code === UNDELIVERABLE || (isFinal && (demand.finish || demand.prefetch)))
-          return this.lease({ queues: demand.queues, maxJobs: demand.maxJobs, pullAheadMs: demand.pullAheadMs });
+          return this.lease({ ...demand, prefetch: undefined, finish: undefined });
         if (!this.#spansShards && request.queues.length > 1 && rejects("/queues")) {
           // The server rejects an idempotency key if the queues belong to different shards.
           this.#spansShards = true;
@@ -137,13 +151,10 @@ export class LeaseLoop {
     }
   }
 
-  #send(
-    { queues, maxJobs, prefetch, pullAheadMs, finish }: Demand,
-    options: Omit<ApiRequest, "method" | "path">,
-  ): Promise<LeaseResponse> {
+  #send({ prefetch, finish, ...demand }: Demand, options: Omit<ApiRequest, "method" | "path">): Promise<LeaseResponse> {
     const { transport, request } = this.#options;
     const { waitMs } = options;
-    const json = JSON.stringify({ ...request, queues, maxJobs, prefetch: prefetch || undefined, pullAheadMs, waitMs });
+    const json = JSON.stringify({ ...request, ...demand, prefetch: prefetch || undefined, waitMs });
     const body = finish ? `${json.slice(0, -1)},"finish":${finish.json}}` : json;
     return transport.send({ method: "POST", path: "v1/leases", body, probe: finish && PROBE, ...options });
   }

@@ -28,6 +28,7 @@ export const SHUTDOWN_REASON = "The worker shut down.";
 export const SHUTDOWN: Outcome = { verb: "release", fields: { reason: SHUTDOWN_REASON, started: true } };
 
 /** The outcome of a job whose batch handler was unwound because another job of the batch waits or retries a step. */
+export const UNHANDLED: Outcome = { verb: "release", fields: { reason: "The job's ordered batch ended before it." } };
 export const BATCH_INTERRUPTED: Outcome = {
   verb: "release",
   fields: { reason: "Another job of its batch began a wait or retries a step.", started: true },

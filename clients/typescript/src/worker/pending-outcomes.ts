@@ -1,5 +1,6 @@
 import { after } from "../async.js";
-import { MAX_CODE_UNITS, MAX_ITEMS } from "../batcher.js";
+import { MAX_BYTES, MAX_ITEMS } from "../batcher.js";
+import { byteLength } from "../wire.js";
 import type { LeaseResult } from "./leases.js";
 
 /** The longest time that an outcome waits for a lease request. */
@@ -25,7 +26,7 @@ export interface Finish {
 export class PendingOutcomes {
   readonly #onAdded: () => void;
   #entries: Entry[] = [];
-  #codeUnits = 0;
+  #bytes = 0;
   #cancelTimer: (() => void) | undefined;
 
   /** After `onAdded`, the owner calls `take` or `flush`, unless the outcome may wait. */
@@ -39,9 +40,10 @@ export class PendingOutcomes {
 
   /** Returns the result of the outcome, or `undefined` if the caller must send it separately. */
   add(verb: Entry["verb"], item: string): Promise<LeaseResult | undefined> | undefined {
-    if (this.size === MAX_ITEMS || this.#codeUnits + item.length > MAX_CODE_UNITS) return undefined;
+    const bytes = byteLength(item);
+    if (this.size === MAX_ITEMS || this.#bytes + bytes > MAX_BYTES) return undefined;
     if (this.size === 0) this.#cancelTimer = after(MAX_WAIT_MS, () => this.flush());
-    this.#codeUnits += item.length;
+    this.#bytes += bytes;
     this.#onAdded();
     return new Promise((resolve) => this.#entries.push({ verb, item, resolve }));
   }
@@ -65,7 +67,7 @@ export class PendingOutcomes {
 
   #clear(): Entry[] {
     this.#cancelTimer?.();
-    this.#codeUnits = 0;
+    this.#bytes = 0;
     return this.#entries.splice(0);
   }
 }

@@ -12,10 +12,12 @@ import { HandlerTable } from "./handlers.js";
 import { JobRun } from "./job-run.js";
 import { LeaseOperations, type LeasedJob } from "./leases.js";
 import { consoleLogger } from "./logging.js";
+import { UNHANDLED } from "./outcome-action.js";
 import { PendingOutcomes } from "./pending-outcomes.js";
 import { MAX_JOBS, LeaseLoop, type Demand } from "./lease-loop.js";
 import { PostponedJobs } from "./postponed.js";
 import { Prefetch } from "./prefetch.js";
+import type { Sequence } from "./sequence.js";
 import { routeRejectionsThroughEmit } from "./rejections.js";
 import { onTermination } from "./signals.js";
 import { StallWatch } from "./stall-watch.js";
@@ -57,6 +59,8 @@ export class Worker {
   /** The `performance.now()` of the last lease response, and whether it had prefetched jobs. */
   #grantedAt = 0;
   #hasPrefetched = false;
+  /** The sequences of the last response. */
+  #sequences: Map<LeasedJob, Sequence> | undefined;
   #sliceEndsAt = 0;
   #pullAheadResumesAt = 0;
   #isPausedForSuspect = false;
@@ -71,6 +75,8 @@ export class Worker {
     if (pullAheadMs !== undefined) requireInteger("pullAheadMs", pullAheadMs, 0);
     this.#options = options;
     this.#handlers = new HandlerTable(options, logger, this.#stopping.signal);
+    const { orderedBatchTypes } = this.#handlers;
+    if (orderedBatchTypes && pullAheadMs) throw new TypeError("pullAheadMs cannot be combined with an ordered batch handler.");
     this.#concurrency = this.#handlers.concurrency;
     this.#maxPrefetch = requireInteger("maxPrefetch", options.maxPrefetch ?? 200, 0);
     this.#gracePeriodMs = requireAtLeast("gracePeriodMs", options.gracePeriodMs ?? 25_000, 0);
@@ -150,6 +156,7 @@ export class Worker {
       maxJobs,
       prefetch: Math.min(limit, MAX_JOBS - maxJobs),
       pullAheadMs,
+      orderedBatchTypes: this.#leaseLoop.mayLeaseSequences ? this.#handlers.orderedBatchTypes : undefined,
       finish: this.#pendingOutcomes.take(),
     };
     const watch = limit > 0 ? new StallWatch() : undefined;
@@ -169,6 +176,7 @@ export class Worker {
     this.#grantedAt = performance.now();
     this.#sliceEndsAt = this.#grantedAt + TIME_SLICE_MS;
     this.#hasPrefetched = jobs.length > maxJobs;
+    this.#sequences = this.#handlers.orderedBatchTypes && this.#handlers.sequencesOf(jobs);
     if (!this.#stopping.signal.aborted) this.#hold(jobs.splice(maxJobs), isStale);
     for (const job of jobs) this.#start(job);
     this.#startWaitingJobs();
@@ -201,12 +209,17 @@ export class Worker {
 
   #start(job: LeasedJob): void {
     if (this.#stopping.signal.aborted) return this.#track(job, (run) => run.release());
+    const sequence = this.#sequences?.get(job);
+    if (sequence?.includes(job) === false) return this.#track(job, (run) => run.release(UNHANDLED.fields));
     const handler = this.#handlers.find(job);
     if (!handler || hasEarlierAttempt(job)) {
+      sequence?.drop(job);
       this.#pullAheadResumesAt = performance.now() + PULL_AHEAD_PAUSE_MS;
       return this.#track(job, (run) => run.release(handler ? STILL_RUNNING : this.#handlers.decline(job)));
     }
-    this.#track(job, (run) => (isSuspect(job) ? this.#runSuspect(run, handler) : this.#run(run, handler)));
+    this.#track(job, (run) =>
+      isSuspect(job) ? this.#runSuspect(run, handler) : this.#run(run, sequence?.join ?? handler, undefined, sequence),
+    );
   }
 
   async #runSuspect(run: JobRun, handler: Handler): Promise<void> {
@@ -230,7 +243,7 @@ export class Worker {
     }
   }
 
-  #run(run: JobRun, handler: Handler, ready?: Promise<void>): Promise<void> {
+  #run(run: JobRun, handler: Handler, ready?: Promise<void>, sequence?: Sequence): Promise<void> {
     const startedAt = performance.now();
     this.#running++;
     const onEnded = () => {
@@ -239,7 +252,7 @@ export class Worker {
       this.#startWaitingJobs();
       this.#wake();
     };
-    return run.run(handler, onEnded, ready);
+    return run.run(handler, onEnded, ready, sequence);
   }
 
   /** Counts a job of the last response as unresolved until `action` has ended. */

@@ -118,6 +118,12 @@ public sealed class ModelJob
     /// <summary>The job's position in its group's wait list, or 0 if it is not waiting.</summary>
     public long GroupWaitPosition { get; set; }
 
+    /// <summary>The <see cref="GroupWaitPosition"/> to which the member of an ordered batch returns, or 0.</summary>
+    public long KeptPosition { get; set; }
+
+    /// <summary>How often the job has given up its position in its group.</summary>
+    public int GroupDepartures { get; set; }
+
     /// <summary>The named limits that must each have a free permit before the job starts.</summary>
     public IReadOnlyList<string> Limits { get; init; } = [];
 

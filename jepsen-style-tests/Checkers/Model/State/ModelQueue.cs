@@ -54,7 +54,7 @@ public sealed class ModelQueue
     /// A counter that orders the jobs in <see cref="Blocked"/>. A job takes the next value when it starts waiting for one of its
     /// group's concurrency slots.
     /// </summary>
-    public long LastGroupWaitPosition { get; set; }
+    public long LastGroupWaitPosition { get; set; } = ModelGroups.HeadPosition;
 
     /// <summary>
     /// After <c>groupConcurrency</c> is raised, waiting jobs get the new slots group by group. This is the id of the last group

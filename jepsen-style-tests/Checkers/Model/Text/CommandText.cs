@@ -431,6 +431,11 @@ internal static class CommandText
             names[i] = Text(name);
         }
 
+        reader = new MessagePackReader(command.OrderedBatchTypes);
+        List<string>? types = reader.TryReadArrayHeader(out _) ? [] : null;
+        while (types is not null && reader.TryReadString(out ReadOnlySpan<byte> type))
+            types.Add(Text(type));
+
         // The first job is granted regardless of its size. With a byte budget of 0, no further job fits.
         int maxJobs = command.MaxBytes == 0 ? 1 : command.MaxJobs;
         int prefetch = command.MaxBytes == 0 ? 0 : command.Prefetch;
@@ -441,7 +446,8 @@ internal static class CommandText
             Text(command.Worker),
             command.PullAheadMs,
             KeyOf(command.Envelope),
-            prefetch
+            prefetch,
+            types?.ToArray()
         );
     }
 

@@ -29,10 +29,19 @@ public static class GroupWatch
             else
                 group.Add(job);
         };
+        var sequences = new SequenceWatch();
         model.Granting += job =>
         {
-            if (job.Group is not null && FindViolation(job, unfinished[(job.Queue, job.Group)], model.Now) is { } violation)
-                report($"at {model.Index} {violation}");
+            if (job.Group is null)
+                return;
+            HashSet<ModelJob> group = unfinished[(job.Queue, job.Group)];
+            // A blocked job is leased as part of an ordered batch, so the earlier jobs of the same response may be ahead of it.
+            IEnumerable<ModelJob> others = group.Where(other =>
+                job.State != JobState.Blocked || !sequences.IsLeasedTo(other, model.Last)
+            );
+            string? violation = sequences.HasRank(job) ? null : FindViolation(job, others, model.Now);
+            if ((sequences.OnLease(job, group, model.Last) ?? violation) is { } found)
+                report($"at {model.Index} {found}");
         };
     }
 

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace RaftQueue.Client;
 
 /// <summary>
@@ -5,13 +7,12 @@ namespace RaftQueue.Client;
 /// batch. Thread-safe.
 /// </summary>
 /// <param name="handle">Processes a batch. Its token is signaled when the tokens of all its jobs are.</param>
-/// <param name="discardOutcome">Undoes the outcome that a failed call has set, before the job is handled alone.</param>
-internal sealed class JobBatcher<TItem>(
-    BatchHandlerOptions options,
-    Func<IReadOnlyList<TItem>, CancellationToken, Task> handle,
-    Action<TItem>? discardOutcome = null
-)
+internal sealed class JobBatcher<TItem>(BatchHandlerOptions options, Func<IReadOnlyList<TItem>, CancellationToken, Task> handle)
+    where TItem : class, IBatchItem
 {
+    /// <summary>A batch that keeps other jobs from being leased waits only for the jobs that are already on their way.</summary>
+    private static readonly TimeSpan BlockingWait = TimeSpan.FromMilliseconds(10);
+
     private readonly Lock _lock = new();
     private Batch? _open;
 
@@ -22,6 +23,13 @@ internal sealed class JobBatcher<TItem>(
     public async Task RunAsync(TItem item, RunningJob running, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
+        var member = new Member(item, running, cancellationToken);
+        if (running.InSequence is { } position)
+        {
+            Join(position, member);
+            await member.Task.ConfigureAwait(false);
+            return;
+        }
 
         // Jobs that failed together tend to be retried together, so one bad job could otherwise make the others dead.
         if ((running.Job.Failures > 0 && running.Job.Failures + 1 >= running.Job.MaxAttempts) || Suspects.Includes(running.Job))
@@ -30,13 +38,17 @@ internal sealed class JobBatcher<TItem>(
             return;
         }
 
-        var member = new Member(item, running, cancellationToken);
         Batch batch;
         lock (_lock)
         {
             batch = _open ??= new Batch(options.MaxWait, running.OpenBatches, Close);
             batch.Members.Add(member);
             batch.SetWaiting(batch.Members.Count);
+            if (
+                (batch.IsBlocking |= running.Job.Lease!.BlocksOthers)
+                && Stopwatch.GetElapsedTime(batch.OpenedAt) + BlockingWait < options.MaxWait
+            )
+                batch.Timer.Change(BlockingWait, Timeout.InfiniteTimeSpan);
             if (++batch.Interested == options.MaxSize)
                 Close(batch);
         }
@@ -45,6 +57,50 @@ internal sealed class JobBatcher<TItem>(
         using CancellationTokenRegistration leave = cancellationToken.Register(() => Leave(batch, member, cancellationToken));
         using CancellationTokenRegistration flush = running.FlushBatch.Register(() => Close(batch));
         await member.Task.ConfigureAwait(false);
+    }
+
+    private void Join(JobSequence.Position position, Member member)
+    {
+        if (position.TryArrive(member, out bool mustCollect))
+        {
+            if (mustCollect)
+                ThreadPool.UnsafeQueueUserWorkItem(first => _ = CallSequenceAsync(first), position, preferLocal: false);
+        }
+        else if (position.IsFirst)
+        {
+            _ = CallAloneAsync(member);
+        }
+        else
+        {
+            member.Release();
+        }
+    }
+
+    private async Task CallSequenceAsync(JobSequence.Position position)
+    {
+        List<object?> arrivals = await position.CollectAsync().ConfigureAwait(false);
+        List<Member> members =
+        [
+            .. arrivals
+                .TakeWhile(each => each is Member { CancellationToken.IsCancellationRequested: false })
+                .Take(options.MaxSize)
+                .Cast<Member>(),
+        ];
+        foreach (Member skipped in arrivals.Skip(members.Count).OfType<Member>())
+            skipped.Release();
+        if (members.Count == 0)
+            return;
+        using var cancellation = new CancellationTokenSource();
+        int interested = members.Count;
+        List<CancellationTokenRegistration> registrations = members.ConvertAll(member =>
+            member.CancellationToken.Register(() =>
+            {
+                if (Interlocked.Decrement(ref interested) == 0)
+                    cancellation.Cancel();
+            })
+        );
+        await CallAsync(members, cancellation.Token).ConfigureAwait(false);
+        registrations.ForEach(each => each.Dispose());
     }
 
     private void Close(Batch batch)
@@ -61,7 +117,11 @@ internal sealed class JobBatcher<TItem>(
 
         // The call belongs to no single job, so it must not inherit the trace or the log scope of this one.
         if (batch.Members.Count > 0)
-            ThreadPool.UnsafeQueueUserWorkItem(closed => _ = CallAsync(closed), batch, preferLocal: false);
+            ThreadPool.UnsafeQueueUserWorkItem(
+                closed => _ = CallAsync(closed.Members, closed.Cancellation.Token),
+                batch,
+                preferLocal: false
+            );
     }
 
     private void Leave(Batch batch, Member member, CancellationToken cancellationToken)
@@ -86,32 +146,44 @@ internal sealed class JobBatcher<TItem>(
         batch.Cancellation.Cancel();
     }
 
-    private async Task CallAsync(Batch batch)
+    private async Task CallAsync(List<Member> members, CancellationToken cancellationToken)
     {
-        RunningJob.BatchCall.Value = batch;
+        RunningJob.BatchCall.Value = members;
         StepGate.EnterHandler();
+        bool hasStopped = false;
         try
         {
-            await HandleAsync(batch.Members, batch.Cancellation.Token).ConfigureAwait(false);
-            batch.Members.ForEach(member => member.SetResult());
+            await HandleAsync(members, cancellationToken).ConfigureAwait(false);
+            foreach (Member member in members)
+            {
+                JobOutcome? outcome = member.Item.Outcome;
+                if (hasStopped && outcome is null)
+                    member.Release();
+                else
+                    member.Complete();
+                hasStopped |= options.Ordered && outcome is { IsSuccess: false };
+            }
         }
         catch (Exception exception)
         {
             // A misused step, cursor or wait is also a permanent error, and has decided the outcome of its own job.
             bool isPermanent =
                 PermanentFailureException.IsPermanent(exception)
-                || batch.Members.Exists(member => member.Job.Resumable?.Outcome is JobOutcome.Failure { Final: true });
-            foreach (Member member in batch.Members)
+                || members.Exists(member => member.Job.Resumable?.Outcome is JobOutcome.Failure { Final: true });
+            foreach (Member member in members)
             {
-                if (isPermanent && batch.Members.Count > 1 && member.Job.Resumable?.Outcome is null)
-                    await CallAloneAsync(member).ConfigureAwait(false);
+                if (hasStopped)
+                    member.Release();
+                else if (isPermanent && members.Count > 1 && member.Job.Resumable?.Outcome is null)
+                    hasStopped = !await CallAloneAsync(member).ConfigureAwait(false) && options.Ordered;
                 else
                     member.SetException(exception);
             }
         }
     }
 
-    private async Task CallAloneAsync(Member member)
+    /// <summary>Returns whether the job is finished, so that the next job of its group may run.</summary>
+    private async Task<bool> CallAloneAsync(Member member)
     {
         member.Job.DiscardedBatchCall = RunningJob.BatchCall.Value;
         RunningJob.BatchCall.Value = null;
@@ -119,14 +191,17 @@ internal sealed class JobBatcher<TItem>(
         {
             member.Job.DiscardFollowUps(member.EarlierFollowUps, keepIfDead: false);
             member.Job.Resumable?.ForgetNames();
-            discardOutcome?.Invoke(member.Item);
+            member.Item.Outcome = null;
             member.CancellationToken.ThrowIfCancellationRequested();
             await HandleAsync([member], member.CancellationToken).ConfigureAwait(false);
-            member.SetResult();
+            bool isFinished = member.Item.Outcome is null or { IsSuccess: true } or JobOutcome.Failure { Final: true };
+            member.Complete();
+            return isFinished;
         }
         catch (Exception exception)
         {
             member.SetException(exception);
+            return PermanentFailureException.IsPermanent(exception);
         }
     }
 
@@ -150,6 +225,19 @@ internal sealed class JobBatcher<TItem>(
         public int EarlierFollowUps { get; } = job.FollowUpCount;
 
         public CancellationToken CancellationToken => cancellationToken;
+
+        public void Complete()
+        {
+            Job.InSequence?.IsReportedSuccess = item.Outcome?.IsSuccess != false;
+            SetResult();
+        }
+
+        public void Release()
+        {
+            Job.InSequence?.IsUnhandled = true;
+            item.Outcome = JobSequence.Unhandled;
+            SetResult();
+        }
     }
 
     private sealed class Batch
@@ -165,6 +253,10 @@ internal sealed class JobBatcher<TItem>(
         }
 
         public ITimer Timer { get; }
+
+        public long OpenedAt { get; } = Stopwatch.GetTimestamp();
+
+        public bool IsBlocking { get; set; }
 
         public List<Member> Members { get; } = [];
 

@@ -61,7 +61,10 @@ internal sealed partial class JobRunner(
         if (jobs.Any(job => job.Lease?.Token is null))
             throw new RaftQueueException("bad_reply", "The server returned a leased job without a lease.");
         CancellationToken flushBatch = slots is null ? new CancellationToken(canceled: true) : ended;
-        return [.. jobs.Select(job => new JobRun(ForHandler(job), client, options, KeeperOf(job), abortToken))];
+        JobRun[] runs = [.. jobs.Select(job => new JobRun(ForHandler(job), client, options, KeeperOf(job), abortToken))];
+        if (options.OrderedBatchTypes is { } types)
+            JobSequence.Assign(runs.Select(run => run.RunningJob), types);
+        return runs;
 
         RunningJob ForHandler(JobInfo job) =>
             new(job, job.Lease!.Token!)
@@ -158,6 +161,7 @@ internal sealed partial class JobRunner(
         TimeSpan? duration = run.Outcome is JobOutcome.Return { Started: false } ? null : Stopwatch.GetElapsedTime(startedAt);
         if (slots?.OnHandled(outcome, duration) is { } next)
             Start(next);
+        run.RunningJob.InSequence?.OnConcluded(hasSucceeded: outcome is not null && run.Outcome!.IsSuccess);
     }
 
     /// <summary>Runs the handler and sets the job's outcome.</summary>
@@ -193,6 +197,8 @@ internal sealed partial class JobRunner(
             }
         }
 
+        if (running.InSequence is { } position)
+            outcome = await position.ConcludeAsync(outcome).ConfigureAwait(false);
         if (isAdmitted)
             options.Throttle?.OnEnded(running.Job.Queue);
         await run.OnHandledAsync(outcome).ConfigureAwait(false);

@@ -18,6 +18,7 @@ internal sealed partial class LeaseLoop(
 
     /// <summary>How long to lease without prefetching after a request has exceeded a node's <c>Limits:LeaseJobs</c>.</summary>
     private const long PrefetchPauseMs = 60_000;
+    private const long OrderedBatchesPauseMs = 60_000;
 
     /// <summary>
     /// How long a worker with <c>StopWhenEmpty</c> waits for a job that a rate or concurrency limit holds back, before it checks
@@ -31,6 +32,7 @@ internal sealed partial class LeaseLoop(
     private long _remaining = options.MaxJobs ?? long.MaxValue;
     private TimeSpan _wait = options.StopWhenEmpty ? TimeSpan.Zero : options.MaxWaitTime;
     private long _prefetchFrom;
+    private long _orderedBatchesFrom;
 
     /// <summary>The backoff before the next lease request, or null if the last request succeeded.</summary>
     private TimeSpan? _backoff;
@@ -208,6 +210,7 @@ internal sealed partial class LeaseLoop(
             // request after a failure, which checks whether the cluster has recovered, or one that omits a throttled queue.
             Wait = step.Outcomes.Count > 0 || step.IsThrottled || _backoff is not null ? TimeSpan.Zero : wait,
             Worker = options.Name,
+            OrderedBatchTypes = Environment.TickCount64 < _orderedBatchesFrom ? null : options.OrderedBatchTypes,
             PullAhead = runner.MayPullAhead ? options.PullAhead : null,
             Finish =
                 step.Outcomes.Count == 0
@@ -243,6 +246,14 @@ internal sealed partial class LeaseLoop(
             when (request.Prefetch > 0 && exception.Errors.Any(error => error.Pointer == "/prefetch"))
         {
             _prefetchFrom = Environment.TickCount64 + PrefetchPauseMs;
+        }
+        catch (RaftQueueException exception)
+            when (request.OrderedBatchTypes is not null
+                && (exception.Code == "upgrade_required" || exception.Errors.Any(error => error.Pointer == "/orderedBatchTypes"))
+            )
+        {
+            _orderedBatchesFrom = Environment.TickCount64 + OrderedBatchesPauseMs;
+            options.OnError?.Invoke(new("upgrade_required", $"Ordered batches have one job each for now. {exception.Message}"));
         }
         catch (RaftQueueException exception)
             when (request.Finish is not null && _unanswered is null && (!exception.IsOutcomeUnknown || exception.IsUndeliverable))

@@ -11,9 +11,12 @@ namespace RaftQueue.Jobs.State;
 /// <remarks>
 /// A group is identified by a 48-bit hash. If two groups collide, their jobs take turns as if they were one group.
 /// </remarks>
-internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset, int sizesOffset)
+internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset, int sizesOffset, int positionsOffset)
 {
     public const int HeaderSize = 3 * OrderedTree.HeaderSize;
+
+    /// <summary>The turn of a sequence's first job, which precedes all others and has no arrival time.</summary>
+    public const long FirstTurn = 0;
 
     // Up to this many holders of a group are counted by reading their entries, which span a few pages. A larger group stores its
     // size.
@@ -31,6 +34,9 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
     // The number of holders of each group that has more than `MaxCountedHolders`, as (group, 0, number).
     private readonly OrderedTree _sizes = new(pages, queue, sizesOffset);
 
+    // Where the jobs of sequences return to their wait lists, as (slot, turn, arrival time).
+    private readonly OrderedTree _positions = new(pages, queue, positionsOffset);
+
     /// <summary>The record slot of the job that has waited longest for any group, or 0 if none is waiting.</summary>
     public long LongestWaiting => _byArrival.TryFirst(out TreeEntry first) ? first.Value : 0;
 
@@ -42,7 +48,7 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
             ? !TrySize(group, out TreeEntry size) || size.Value < concurrency
             : CountHolders(group, concurrency) < concurrency;
 
-    /// <summary>Gives a job a slot. The group must have capacity at this <paramref name="concurrency"/>.</summary>
+    /// <summary>Gives a job a slot. Only a sequence, of at most 1,000 jobs, may exceed <paramref name="concurrency"/>.</summary>
     public void AcquireSlot(long group, ulong sequence, long slot, int concurrency)
     {
         Invariant.That(_holders.Insert(new TreeEntry(group, (long)sequence, slot)), "a job holds at most one slot of its group");
@@ -67,7 +73,8 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
     public void Wait(long group, long turn, long slot)
     {
         Invariant.That(_waiting.Insert(new TreeEntry(group, turn, slot)), "turns in a group's wait list are unique");
-        _byArrival.Insert(new TreeEntry(0, turn, slot));
+        if (turn != FirstTurn)
+            _byArrival.Insert(new TreeEntry(0, turn, slot));
     }
 
     public void StopWaiting(long group, long turn, long slot)
@@ -75,6 +82,20 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
         Invariant.That(_waiting.Remove(new TreeEntry(group, turn, slot)), "a blocked job is in its group's wait list");
         _byArrival.Remove(new TreeEntry(0, turn, slot));
     }
+
+    public bool TryGetPosition(long slot, out TreeEntry position) =>
+        _positions.TryNext(new TreeEntry(slot - 1, TreeEntry.MaxMinor, TreeEntry.MaxValue), out position)
+        && position.Major == slot;
+
+    /// <summary>Stores a job's position. A job that has one keeps it.</summary>
+    public void KeepPosition(long slot, long turn, long sinceMs)
+    {
+        if (!TryGetPosition(slot, out _))
+            _positions.Insert(new TreeEntry(slot, turn, sinceMs));
+    }
+
+    /// <summary>Returns whether the job had a position.</summary>
+    public bool RemovePosition(long slot) => TryGetPosition(slot, out TreeEntry position) && _positions.Remove(position);
 
     /// <summary>Returns the record slot of the first job in the group's wait list, or 0 if the list is empty.</summary>
     public long FirstWaiting(long group) =>

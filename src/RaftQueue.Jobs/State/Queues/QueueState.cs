@@ -23,6 +23,7 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     private static readonly int LimitedField = StartsField - LimitWaitLists.HeaderSize;
     private static readonly int SubqueuesField = LimitedField - Subqueues.HeaderSize;
     private static readonly int GroupSizesField = SubqueuesField - OrderedTree.HeaderSize;
+    private static readonly int GroupPositionsField = GroupSizesField - OrderedTree.HeaderSize;
 
     private QueueSettings? _settings;
     private Groups? _groups; // created lazily, because few queues have groups
@@ -44,7 +45,7 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     /// <summary>Ready jobs that were released by a worker.</summary>
     public ReturnedJobs Returned { get; } = new(pages, page, ReturnedField);
 
-    public Groups Groups => _groups ??= new Groups(pages, Page, GroupsField, GroupSizesField);
+    public Groups Groups => _groups ??= new Groups(pages, Page, GroupsField, GroupSizesField, GroupPositionsField);
 
     public Subqueues Subqueues => _subqueues ??= new Subqueues(pages, Page, SubqueuesField);
 

@@ -140,6 +140,8 @@ public static class JobReplies
         Number(reply, JsonNames.RemainingMs, grant.RemainingMs);
         if (grant.TimeoutMs is { } timeoutMs)
             reply.Member("timeoutMs"u8, timeoutMs);
+        if (grant.BlocksOthers)
+            reply.Member("blocksOthers"u8, true);
         reply.EndObject();
     }
 

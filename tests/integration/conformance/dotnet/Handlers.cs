@@ -26,11 +26,11 @@ internal sealed class TaskHandler(ILogger<TaskHandler> logger) : ScriptHandler("
 
 internal sealed class NewerHandler(ILogger<NewerHandler> logger) : ScriptHandler("newer", logger);
 
-internal sealed class BatchTaskHandler() : BatchScriptHandler("task");
+internal sealed class BatchTaskHandler(ExtraOptions extra) : BatchScriptHandler("task", extra);
 
-internal sealed class BatchNewerHandler() : BatchScriptHandler("newer");
+internal sealed class BatchNewerHandler(ExtraOptions extra) : BatchScriptHandler("newer", extra);
 
-internal abstract class BatchScriptHandler(string name) : IBatchJobHandler<Script>
+internal abstract class BatchScriptHandler(string name, ExtraOptions extra) : IBatchJobHandler<Script>
 {
     public async Task HandleAsync(IReadOnlyList<BatchJob<Script>> jobs, CancellationToken cancellationToken)
     {
@@ -46,6 +46,9 @@ internal abstract class BatchScriptHandler(string name) : IBatchJobHandler<Scrip
             {
                 job.Context.Outcome = JobOutcome.Failed(exception.Message);
             }
+
+            if (extra.Batch!.Ordered && !job.Context.Outcome.IsSuccess)
+                return;
         }
     }
 }

@@ -60,6 +60,7 @@ async Task WorkAsync(string[] queues, string[] types, int? concurrency, TimeSpan
             builder.Services.AddJobHandler<JsonElement, ChildHandler>(queue, handler => Configure(handler, "child"));
     }
 
+    builder.Services.AddSingleton(extra);
     await builder.Build().RunAsync();
 
     void Configure(JobHandlerOptions handler, string type)

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import batch_scenarios
 import handler_scenarios
+import ordered_scenarios
 import prefetch_scenarios
 import producer_scenarios
 import quota_scenarios
@@ -69,7 +70,7 @@ def parse_arguments():
     parser.add_argument("--port", type=int, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--language", action="append", choices=list(commands(Path())))
     scenarios = [*SCENARIOS, *timing_scenarios.SCENARIOS, mistakes_lose_no_work, generated_programs, leader_killed]
-    scenarios += [large_states, step_cost]
+    scenarios += [large_states, step_cost, *ordered_scenarios.SCENARIOS, *ordered_scenarios.BEFORE_VERSION_3]
     parser.add_argument("--scenario", action="append", choices=[scenario.__name__ for scenario in scenarios])
     parser.add_argument("--programs", type=int, default=10, help="the number of generated programs")
     parser.add_argument("--seed", type=int, default=1, help="the seed of the first generated program")
@@ -102,11 +103,15 @@ def run_all(arguments):
         for report in as_completed([pool.submit(run, *trial, *extra) for trial in trials]):
             print(report.result(), flush=True)
 
-    run_concurrently(SCENARIOS, CONCURRENT_TRIALS)
+    is_current = cluster.call("GET", "/v1/cluster")["clusterVersion"] >= 3
+    ordered = ordered_scenarios.SCENARIOS if is_current else ordered_scenarios.BEFORE_VERSION_3
+    run_concurrently(SCENARIOS + ordered, CONCURRENT_TRIALS)
     run_concurrently(timing_scenarios.SCENARIOS, 1)
     run_concurrently([large_states, step_cost] if arguments.scenario else [large_states], 1)
     run_concurrently([mistakes_lose_no_work], len(languages))
-    earlier = arguments.begun_by and commands(arguments.scratch / "previous", arguments.begun_by / "tests/integration/conformance")
+    earlier = arguments.begun_by and commands(
+        arguments.scratch / "previous", arguments.begun_by / "tests/integration/conformance"
+    )
     run_concurrently([generated_programs], 2, range(arguments.seed, arguments.seed + arguments.programs), earlier)
     run_concurrently([leader_killed], len(languages), LeaderKiller(cluster, len(languages)))
 

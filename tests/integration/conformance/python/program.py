@@ -155,19 +155,23 @@ def failing_only(job, outcomes, errors):
         raise raftqueue.PermanentError("failed on purpose")
 
 
-async def handle_batch_with_asyncio(handler, jobs):
+async def handle_batch_with_asyncio(handler, ordered, jobs):
     emit("batch", ids=[job.id for job in jobs])
     outcomes = []
     for job in jobs:
+        if ordered and outcomes and isinstance(outcomes[-1], BaseException):
+            break
         with failing_only(job, outcomes, Exception):
             outcomes.append(await handle_with_asyncio(handler, job))
     return outcomes
 
 
-def handle_batch_with_threads(handler, jobs):
+def handle_batch_with_threads(handler, ordered, jobs):
     emit("batch", ids=[job.id for job in jobs])
     outcomes = []
     for job in jobs:
+        if ordered and outcomes and isinstance(outcomes[-1], BaseException):
+            break
         with failing_only(job, outcomes, (Exception, asyncio.CancelledError)):
             outcomes.append(handle_with_threads(handler, job))
     return outcomes
@@ -194,7 +198,8 @@ def work(handle, handle_batch, interpret, queues, types, concurrency, lease_ms, 
             limits = {"max_size": batch["maxSize"]} if "maxSize" in batch else {}
             if "maxWaitMs" in batch:
                 limits["max_wait"] = batch["maxWaitMs"] / 1000
-            worker.batch_handler(job_type, **limits)(partial(handle_batch, job_type))
+            ordered = batch.get("ordered", False)
+            worker.batch_handler(job_type, ordered=ordered, **limits)(partial(handle_batch, job_type, ordered))
         else:
             worker.handler(job_type)(partial(handle, job_type))
     try:

@@ -69,7 +69,7 @@ async function handle(handler, job) {
   }
 }
 
-async function handleBatch(type, jobs) {
+async function handleBatch(type, jobs, ordered) {
   emit("batch", { ids: jobs.map(({ id }) => id) });
   const outcomes = [];
   for (const job of jobs) {
@@ -78,6 +78,7 @@ async function handleBatch(type, jobs) {
     } catch (error) {
       if (["throwAll", "deadAll"].includes(job.payload.outcome)) throw error;
       outcomes.push(error);
+      if (ordered) break;
     }
   }
   return outcomes;
@@ -86,7 +87,7 @@ async function handleBatch(type, jobs) {
 async function work(queues, types, concurrency, leaseMs, graceMs, options = "{}") {
   const { maxPrefetch, pullAheadMs, batch } = JSON.parse(options);
   const handlerOf = (type) => {
-    if (batch && ["task", "newer"].includes(type)) return batchHandler((jobs) => handleBatch(type, jobs), batch);
+    if (batch && ["task", "newer"].includes(type)) return batchHandler((jobs) => handleBatch(type, jobs, batch.ordered), batch);
     return programHandlers[type] ?? ((job) => handle(type, job));
   };
   try {

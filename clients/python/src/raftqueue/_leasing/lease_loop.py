@@ -1,12 +1,14 @@
 """Requests jobs whenever a worker can start them."""
 
 import asyncio
+import time
 from dataclasses import dataclass
 
 from .._diagnosis import UNDELIVERABLE, Diagnosis
 from .._dispatcher import Dispatcher
 from .._errors import OutcomeUnknownError, RaftQueueError, is_rejection
 from .._failover import GrowingTimeout
+from .._logs import logger
 from .._models import Json
 from .._options import encode
 from .._state import WorkerState
@@ -18,6 +20,7 @@ _MAX_JOBS = 1000
 # A poll on a dead connection times out early enough for its repetition to recover a default lease of 30 seconds.
 _POLL_MS = 10_000
 _SHORT_POLL_MS = 1_000
+_SEQUENCE_PAUSE_SECONDS = 60
 
 
 @dataclass
@@ -42,6 +45,7 @@ class LeaseLoop:
         self._state = state
         self._fields = fields
         self._keyed = True
+        self._sequences_from = 0.0
         self._unanswered: _Request | None = None
         self._was_rejected = False
         self._has_prefetched = False
@@ -105,6 +109,8 @@ class LeaseLoop:
             fields["queues"] = [
                 each for each in fields["queues"] if (each if isinstance(each, str) else each["name"]) not in blocked
             ]
+        if time.monotonic() < self._sequences_from:
+            del fields["orderedBatchTypes"]
         if not self._dispatcher.may_pull_ahead:
             fields.pop("pullAheadMs", None)
         if not self._was_rejected and (prefetch := min(self._dispatcher.prefetch.limit, _MAX_JOBS - max_jobs)):
@@ -151,7 +157,9 @@ class LeaseLoop:
     def _accept(self, request: _Request, reply: Json, *, is_stale: bool = False) -> None:
         jobs, max_jobs = reply["jobs"], request.fields["maxJobs"]
         self._unanswered, self._was_rejected, self._has_prefetched = None, False, len(jobs) > max_jobs
-        self._dispatcher.accept(jobs[:max_jobs], jobs[max_jobs:], is_stale=is_stale)
+        self._dispatcher.accept(
+            jobs[:max_jobs], jobs[max_jobs:], is_stale=is_stale, ordered_types=self._fields.get("orderedBatchTypes", [])
+        )
 
     def _adapt_to(self, request: _Request, error: RaftQueueError) -> None:
         """Removes from the next request what may have caused a rejection, or raises the error if nothing can be removed."""
@@ -159,6 +167,11 @@ class LeaseLoop:
             # A request for queues of several shards cannot have a key. Such polls are short, because a stopping worker has to
             # wait for their responses.
             self._keyed = False
+        elif "orderedBatchTypes" in request.fields and (
+            error.code == "upgrade_required" or "/orderedBatchTypes" in error.pointers
+        ):
+            logger.warning("Ordered batches have one job each for now. %s", error)
+            self._sequences_from = time.monotonic() + _SEQUENCE_PAUSE_SECONDS
         elif request.finish or "prefetch" in request.fields:
             self._was_rejected = True
         else:

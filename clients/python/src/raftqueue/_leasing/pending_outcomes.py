@@ -9,7 +9,7 @@ from .outcome_action import OutcomeAction, outcome_action
 
 _VERBS = ("ack", "nack", "reschedule")
 _MAX_ITEMS = 1000
-_MAX_BYTES = 1 << 20  # Larger outcomes would delay the next jobs.
+_MAX_BYTES = 1_000_000  # A default nginx accepts 1 MiB.
 _MAX_WAIT_SECONDS = 0.01
 
 

@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 
 from .._batch_handler import BatchFunction
 from .._invocation import Ending, await_ending, batch_entries, call_ending, unwrap
-from .._outcomes import result_error
+from .._outcomes import UNHANDLED, is_success, result_error
 from .._running_job import RunningJob
 from .middleware import Middleware
 
@@ -24,6 +24,22 @@ def wrap_handler(handler: Callable[[RunningJob], Any], middleware: Sequence[Midd
         return lambda: unwrap((None, scope.entry_error)) if scope.entry_error else handler(job), scope.exit
 
     return _wrap(handler, begin) if middleware else handler
+
+
+def allow_stopping(function: BatchFunction) -> BatchFunction:
+    """Lets an ordered batch handler return fewer entries than it has received jobs."""
+
+    def begin(jobs: Sequence[RunningJob]) -> _Begun:
+        def end(ending: Ending) -> Ending:
+            if isinstance(entries := ending[0], list) and entries:
+                ending = [*entries, *[UNHANDLED] * (len(jobs) - len(entries))], None
+            for job, entry in zip(jobs, batch_entries(ending, len(jobs)), strict=True):
+                job._is_reported_success = job._sequence is not None and is_success(entry)
+            return ending
+
+        return lambda: function(jobs), end
+
+    return _wrap(function, begin)
 
 
 def wrap_batch_function(function: BatchFunction, middleware: Sequence[Middleware]) -> BatchFunction:
@@ -74,7 +90,10 @@ class _BatchScope:
             context = contextvars.copy_context()
             self._scopes.append((context, context.run(_Scope, job, middleware)))
             job._batch_context = context
-        self.admitted = tuple(job for job, (_, scope) in zip(jobs, self._scopes, strict=True) if scope.entry_error is None)
+            if job._sequence and self._scopes[-1][1].entry_error is not None:
+                break  # The later jobs must not overtake this one.
+        self._unhandled = [UNHANDLED] * (len(jobs) - len(self._scopes))
+        self.admitted = tuple(job for job, (_, scope) in zip(jobs, self._scopes, strict=False) if scope.entry_error is None)
 
     def exit(self, ending: Ending) -> Ending:
         entries = batch_entries(ending, len(self.admitted))
@@ -86,7 +105,7 @@ class _BatchScope:
             if isinstance(entry, BaseException):
                 entry.__traceback__ = traceback  # Jobs can share an exception, whose traceback would grow with each of them.
             outcomes.append(value if error is None else error)
-        return outcomes[::-1], None
+        return outcomes[::-1] + self._unhandled, None
 
 
 def _wrap(function: Callable[[_T], Any], begin: Callable[[_T], _Begun]) -> Callable[[_T], Any]:

@@ -7,21 +7,29 @@ from typing import Any
 from .._batch_handler import BatchFunction
 from .._errors import PermanentError
 from .._invocation import Ending, await_ending, batch_entries, call_ending, unwrap
-from .._outcomes import deciding_error
+from .._outcomes import UNHANDLED, deciding_error, is_success
 from .._running_job import RunningJob
 
 
-def isolate_permanent_errors(function: BatchFunction) -> BatchFunction:
+def isolate_permanent_errors(function: BatchFunction, *, ordered: bool = False) -> BatchFunction:
     """Repeats a call that raises a permanent error for each job alone. Middleware wraps this, so it sees only final outcomes."""
 
     def call_alone(job: RunningJob) -> Any:
         job.raise_if_cancelled()
         return function((_RepeatedJob(job),))
 
+    def must_stop(entries: list[object]) -> bool:
+        if not ordered or not entries or is_success(last := entries[-1]):
+            return False
+        return not (isinstance(last, BaseException) and isinstance(deciding_error(last), PermanentError))
+
     async def finish_on_loop(call: "_Call", start: Callable[[], Any]) -> Any:
         if not call.discard_if_permanent(ending := await await_ending(start)):
             return unwrap(ending)
-        return [batch_entries(await await_ending(call_alone, job), 1)[0] for job in call.jobs]
+        entries: list[object] = []
+        for job in call.jobs:
+            entries += [UNHANDLED] if must_stop(entries) else batch_entries(await await_ending(call_alone, job), 1)
+        return entries
 
     async def on_loop(jobs: Sequence[RunningJob]) -> Any:
         return await finish_on_loop(_Call(jobs), lambda: function(jobs))
@@ -33,7 +41,10 @@ def isolate_permanent_errors(function: BatchFunction) -> BatchFunction:
             return finish_on_loop(call, lambda: ending[0])
         if not call.discard_if_permanent(ending):
             return unwrap(ending)
-        return [batch_entries(call_ending(call_alone, job), 1)[0] for job in jobs]
+        entries: list[object] = []
+        for job in jobs:
+            entries += [UNHANDLED] if must_stop(entries) else batch_entries(call_ending(call_alone, job), 1)
+        return entries
 
     return on_loop if inspect.iscoroutinefunction(function) else in_thread
 

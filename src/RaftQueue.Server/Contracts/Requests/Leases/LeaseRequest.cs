@@ -18,8 +18,10 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
         "waitMs",
         "worker",
         "pullAheadMs",
+        "orderedBatchTypes",
         "finish"
     );
+    private const int MaxOrderedBatchTypes = 100;
     private const int MaxWeight = 1_000_000;
     private static readonly Fields QueueNames = new("name", "weight");
     private static readonly Fields FinishNames = new("acks", "nacks", "reschedules");
@@ -30,9 +32,12 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     private int _prefetch;
     private long? _leaseMs;
     private long _pullAheadMs;
+    private List<string>? _orderedBatchTypes;
     private byte[] _worker = [];
     private List<LeaseVerbRequest>? _finish;
     private IdempotencyKey? _finishKey;
+
+    public bool UsesOrderedBatches => _orderedBatchTypes is not null;
 
     public long WaitMs { get; private set; }
 
@@ -56,6 +61,8 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
             _errors.Add("prefetch", $"The sum of maxJobs and prefetch must be at most {limits.LeaseJobs}.");
         if (_prefetch > 0 && _weights is not null)
             _errors.Add("prefetch", "Cannot be combined with weighted queues, because it would change their shares.");
+        if (UsesOrderedBatches && _pullAheadMs > 0)
+            _errors.Add("orderedBatchTypes", "Cannot be combined with pullAheadMs.");
         if (key is not null && _queues.DistinctBy(queue => QueueName.ShardOf(queue, shards)).Count() > 1)
             _errors.Add(
                 "queues",
@@ -78,6 +85,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
             LeaseMs = _leaseMs,
             WaitMs = waitMs,
             PullAheadMs = _pullAheadMs,
+            OrderedBatchTypes = _orderedBatchTypes,
             Worker = _worker,
             Finish = [.. (Finish ?? []).Select(tokens => tokens.Batch)],
             Key = key,
@@ -111,9 +119,27 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
             case "pullAheadMs":
                 _pullAheadMs = FieldReading.Duration(ref reader, _errors, name) ?? 0;
                 break;
+            case "orderedBatchTypes":
+                ReadOrderedBatchTypes(ref reader, name);
+                break;
             default:
                 ReadFinish(ref reader, name);
                 break;
+        }
+    }
+
+    private void ReadOrderedBatchTypes(scoped ref ValueReader reader, string name)
+    {
+        if (reader.TryTakeNull() || !ArrayItems.TryOpen(ref reader, _errors, name, 0, MaxOrderedBatchTypes, out ArrayItems items))
+            return;
+        while (items.Next(ref reader))
+        {
+            if (!reader.TryTakeString(out ReadOnlySpan<byte> bytes))
+                FieldReading.Reject(ref reader, _errors, null, "Must be a string.");
+            else if (Encoding.UTF8.GetString(bytes) is var type && type.EnumerateRunes().Count() is >= 1 and <= 128)
+                (_orderedBatchTypes ??= []).Add(type);
+            else
+                _errors.Add(null, "Must have 1 to 128 characters.");
         }
     }
 

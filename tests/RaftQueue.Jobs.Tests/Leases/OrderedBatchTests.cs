@@ -1,0 +1,132 @@
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs.Tests.Model;
+using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.TestKit;
+
+namespace RaftQueue.Jobs.Tests;
+
+/// <summary>Tests which consecutive jobs of a group one lease request receives, and in which order they return.</summary>
+public sealed class OrderedBatchTests : IDisposable
+{
+    private static readonly PlainJob Change = new() { Group = "g", Type = "change" };
+    private readonly Shard _shard = new();
+    private List<JobId> _ids = [];
+
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, TestRuns.Times(40))];
+
+    public void Dispose() => _shard.Dispose();
+
+    [Fact]
+    public void GroupsFillTheResponseInTurnsAfterTheReadyJobs()
+    {
+        PlainJob other = Change with { Group = "h" };
+        Enqueue(Change, Change, Change, Change, other, other, new());
+        Assert.Equal([0, 4, 6, 1, 5, 2], Numbers(Lease(maxJobs: 6)));
+        Assert.Empty(Lease());
+    }
+
+    [Theory]
+    [InlineData(2, "change", 1)]
+    [InlineData(3, "other", 1)]
+    [InlineData(3, "change", 2)]
+    [InlineData(3, "*", 2)]
+    public void ASequenceNeedsItsClusterVersionAndItsType(byte version, string type, int expected)
+    {
+        _shard.ClusterVersion = version;
+        Enqueue(Change, Change);
+        Assert.Equal(expected, Lease(type: type).Count);
+    }
+
+    [Fact]
+    public void AnotherTypeASingleAttemptOrALimitIsLeasedAlone()
+    {
+        Enqueue(
+            Change,
+            Change with
+            {
+                Type = "x",
+            },
+            Change,
+            Change with
+            {
+                MaxAttempts = 1,
+            },
+            Change,
+            Change with
+            {
+                Limits = ["l"],
+            },
+            Change,
+            Change
+        );
+        Assert.Equal(["0", "1", "2", "3", "4", "5", "6 7"], Drain());
+    }
+
+    [Fact]
+    public void AFailedJobRunsAloneAndBeforeItsReleasedSuccessors()
+    {
+        Enqueue(Change, Change, Change, Change, Change);
+        List<LeaseToken> tokens = Lease(maxJobs: 4);
+        _shard.Run(CommandType.Release, Bodies.Release([tokens[3]]));
+        _shard.Run(CommandType.Nack, Bodies.Nack([tokens[1]], delayMs: 100));
+        _shard.Run(CommandType.Release, Bodies.Release([tokens[2]]));
+        Assert.Empty(Lease());
+        _shard.Ack(tokens[0]);
+        Assert.Empty(Lease());
+        _shard.Advance(100);
+        Assert.Equal(["1", "2 3 4"], Drain());
+    }
+
+    [Theory]
+    [InlineData(false, "0 2")]
+    [InlineData(true, "1 2")]
+    public void ALateAckCountsOnlyUntilAnEarlierJobRunsAgain(bool runsAgain, string remaining)
+    {
+        Enqueue(Change, Change, Change);
+        List<LeaseToken> expired = Lease();
+        _shard.Advance(1_000);
+        _shard.Advance(60_000);
+        if (runsAgain)
+            _shard.Ack(Lease().Single());
+        _shard.Ack(expired[1]);
+        Assert.Equal(remaining.Split(' '), Drain());
+    }
+
+    [Fact]
+    public void ARestoreKeepsTheOrder()
+    {
+        Enqueue(Change, Change, Change, Change);
+        Lease(maxJobs: 3);
+        _shard.BeginRestored();
+        _shard.Advance(1_000);
+        _shard.Advance(60_000);
+        Assert.Equal("0 1 2 3", string.Join(' ', Drain()));
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void OrderedBatchesMatchTheReferenceModel(int seed) => ModelRun.CheckOrderedBatches(seed);
+
+    private void Enqueue(params PlainJob[] jobs) => _ids = _shard.Enqueue("q", jobs);
+
+    private List<LeaseToken> Lease(int maxJobs = 10, string type = "*")
+    {
+        _shard.Tokens.Clear();
+        _shard.Run(CommandType.Lease, Bodies.Lease(["q"], maxJobs, leaseMs: 1_000, orderedBatchTypes: [type]));
+        return [.. _shard.Tokens];
+    }
+
+    private List<int> Numbers(List<LeaseToken> tokens) => tokens.ConvertAll(token => _ids.IndexOf(token.Job));
+
+    private List<string> Drain()
+    {
+        List<string> responses = [];
+        while (Lease() is [_, ..] tokens)
+        {
+            responses.Add(string.Join(' ', Numbers(tokens)));
+            _shard.Ack([.. tokens]);
+        }
+
+        return responses;
+    }
+}

@@ -254,6 +254,9 @@ public enum Mutant
     /// <summary>Other jobs of a group run while a failed job of that group waits for its next attempt.</summary>
     FailedJobLeavesItsGroup,
 
+    /// <summary>The unfinished jobs of an ordered batch return to their group in reverse order.</summary>
+    SequenceReturnsReversed,
+
     /// <summary>When a job of a group is leased, the group's next job takes its place instead of going to the back.</summary>
     GroupKeepsItsTurn,
 

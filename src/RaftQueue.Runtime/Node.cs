@@ -256,13 +256,30 @@ public sealed class Node : IAsyncDisposable
         return new ValueTask<ReadOutcome>(completion.Task.WaitAsync(cancellationToken));
     }
 
-    /// <summary>Runs <paramref name="read"/> on the apply loop, with the node's statistics and a shard's store.</summary>
-    public ValueTask<ReadOutcome> ReadStatisticsAsync(ShardId shard, Action<JobStatistics, JobStore> read) =>
-        ReadAsync(shard, ReadConsistency.Stale, _parts.Apply.Statistics, (store, statistics, _) =>
+    /// <summary>
+    /// Runs <paramref name="read"/> once on each apply loop that owns one of the shards, one loop after another, with the loop's
+    /// statistics and that shard's store. Returns the first outcome that is not decided, or else the first outcome.
+    /// </summary>
+    public async Task<ReadOutcome> ReadStatisticsAsync(IEnumerable<ShardId> shards, Action<JobStatistics, JobStore> read)
+    {
+        ApplyLoop[] loops = _parts.ApplyLoops;
+        ReadOutcome? first = null;
+        foreach (ShardId shard in shards.DistinctBy(shard => shard.Value % loops.Length))
         {
-            read(statistics, store);
-            return true;
-        });
+            ApplyLoop owner = loops[shard.Value % loops.Length];
+            ReadOutcome outcome = await ReadAsync(shard, ReadConsistency.Stale, owner, (store, loop, _) =>
+                {
+                    read(loop.Statistics, store);
+                    return true;
+                })
+                .ConfigureAwait(false);
+            if (!outcome.Decided)
+                return outcome;
+            first ??= outcome;
+        }
+
+        return first!.Value;
+    }
 
     /// <summary>Reads a job, waiting up to <paramref name="waitMs"/> for it to finish.</summary>
     /// <param name="withPayload">Whether to include the payload and the result.</param>

@@ -1,4 +1,5 @@
 using RaftQueue.Consensus;
+using RaftQueue.Jobs.Statistics;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 
@@ -9,7 +10,8 @@ namespace RaftQueue.Runtime;
 internal sealed record NodeParts(
     NodeShared Shared,
     ReplicaLoop Replica,
-    ApplyLoop Apply,
+    ApplyLoop[] ApplyLoops,
+    StatisticsFile Statistics,
     ShardApply[] Applies,
     CheckpointFiles Files,
     CheckpointSource Source,
@@ -40,8 +42,10 @@ internal sealed record NodeParts(
     private static NodeParts Open(NodeOptions options, NodeEnvironment environment, OpenedDirectory directory)
     {
         var shared = new NodeShared(options, environment, directory);
-        var replica = new ReplicaLoop(shared);
-        var apply = new ApplyLoop(shared, new StatisticsFile(options, environment.Disk, environment.Log));
+        var statistics = new StatisticsFile(options, environment.Disk, environment.Log);
+        int loopCount = Math.Min(options.Shards, environment.Cores);
+        ApplyLoop[] loops = [.. statistics.Load().Split(loopCount).Select((part, number) => new ApplyLoop(shared, number, part))];
+        var replica = new ReplicaLoop(shared) { ApplyWatches = [.. loops.Select(static loop => new ApplyWatch(loop))] };
         var checkpoints = new CheckpointLoop(shared, replica, directory.Files);
         var pages = new PageLoops(checkpoints, new EvictionLoop());
         var applies = new ShardApply[options.Shards];
@@ -50,7 +54,9 @@ internal sealed record NodeParts(
         {
             var shard = new ShardId((ushort)i);
             ShardOpening opening = directory.Shards[i];
+            ApplyLoop apply = loops[i % loopCount];
             applies[i] = new ShardApply(shared, apply, pages, shard, opening.State) { HeldUpTo = opening.HeldUpTo };
+            apply.Add(applies[i]);
             RaftNode raft = NewRaft(shared, shard, opening.Start, environment.Random);
             if (opening.Bootstrap is { } membership)
                 raft.Bootstrap(membership, shared.Clock.MonotonicMicroseconds / 1000);
@@ -63,7 +69,7 @@ internal sealed record NodeParts(
         }
 
         replica.Use(replicas);
-        apply.Use(applies);
+        shared.StoreOf = shard => applies[shard.Value].Store;
         MarkCorruptJob[] marks = [.. applies.Select(shard => new MarkCorruptJob(checkpoints, directory.Files, shard.Shard))];
         void OnCorruptPages(ShardId shard, PageName[] corrupt)
         {
@@ -81,7 +87,7 @@ internal sealed record NodeParts(
         foreach (ShardApply shard in applies)
             ReportCheckpoints(directory.Files[shard.Shard], shard, replica.Hashes);
         replica.Transfers = new StateTransfer(shared, checkpoints, directory.Files, peers.Transfers);
-        return new NodeParts(shared, replica, apply, applies, directory.Files, source, pages, directory.Lock);
+        return new NodeParts(shared, replica, loops, statistics, applies, directory.Files, source, pages, directory.Lock);
     }
 
     /// <summary>
@@ -121,7 +127,8 @@ internal sealed record NodeParts(
         Shared.Wal.Attach(Replica, log.Wake, segments.Wake);
         Pages.Checkpoints.Handle = Start("checkpoint", Pages.Checkpoints, lowPriority: true);
         Pages.Evictions.Handle = Start("eviction", Pages.Evictions);
-        Apply.Handle = Start("apply", Apply);
+        foreach (ApplyLoop apply in ApplyLoops)
+            apply.Handle = Start(apply.Name, apply);
         // Register the peers before listening, because connections from unknown nodes are rejected.
         Replica.Peers.UpdatePeers(Replica.Shards);
         Shared.Network.Start(new PeerEvents(Shared, Replica, onFailure));
@@ -129,7 +136,8 @@ internal sealed record NodeParts(
         Replica.Handle.Wake();
         log.Wake();
         segments.Wake();
-        Apply.Handle.Wake();
+        foreach (ApplyLoop apply in ApplyLoops)
+            apply.Handle!.Wake();
     }
 
     /// <summary>Stops the peer network and the loops, completes all open requests, and closes the data directory.</summary>
@@ -147,7 +155,7 @@ internal sealed record NodeParts(
             shard.Abandon();
         Shared.Reads.Abandon();
         if (!_hasFailed)
-            Apply.SaveStatistics();
+            Statistics.Save(JobStatistics.Merge([.. ApplyLoops.Select(static loop => loop.Statistics)]));
         Shared.Wal.Dispose();
         Files.Dispose();
         foreach (ShardApply shard in Applies)

@@ -11,6 +11,9 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
     private const int BootShift = 40;
 
     private long _lastRequest;
+    private int _loopsShortOfSpace;
+    private int _loopsOutOfSpace;
+    private byte _highestClusterVersion;
 
     public NodeOptions Options { get; } = options;
 
@@ -31,7 +34,7 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
     public ReplyTable Replies { get; } = new(options.MaxPendingRequests, options.MaxPendingBytes);
 
     /// <summary>
-    /// Returns a shard's current store, whose members must be thread-safe to be used outside the apply loop. Set before the loops
+    /// Returns a shard's current store, whose members must be thread-safe to be used outside its apply loop. Set before the loops
     /// start.
     /// </summary>
     public Func<ShardId, JobStore> StoreOf { get; set; } = null!;
@@ -51,19 +54,11 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
     /// <summary>Whether the cluster time is exactly this node's wall clock.</summary>
     public bool TrustsWallClock { get; } = environment.TrustsWallClock;
 
-    /// <summary>
-    /// The monotonic time at which the apply loop, which all shards share, started its current iteration, or zero while it is
-    /// idle. An old value indicates that the loop has stalled.
-    /// </summary>
-    public long ApplyBusySinceMicroseconds
-    {
-        get => Volatile.Read(ref field);
-        set => Volatile.Write(ref field, value);
-    }
+    public WaitingLeaseMemory WaitingLeases { get; } = new();
 
     /// <summary>
     /// The monotonic time until which background work yields, because a request was recently applied. It covers all shards, which
-    /// share the apply loop. Written by that loop.
+    /// share the disk and the cores. Any apply loop may write it, and the last write wins.
     /// </summary>
     public long ServesRequestsUntilMicroseconds
     {
@@ -71,29 +66,17 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>The highest cluster version that this node has applied in any shard. Written by the apply loop.</summary>
-    public byte HighestClusterVersion
-    {
-        get => Volatile.Read(ref field);
-        set => Volatile.Write(ref field, value);
-    }
+    /// <summary>The highest cluster version that this node has applied in any shard.</summary>
+    public byte HighestClusterVersion => Volatile.Read(ref _highestClusterVersion);
 
-    /// <summary>Whether there is no disk space for state pages that need to be evicted. Written by the apply loop.</summary>
-    public bool StateShortOfSpace
-    {
-        get => Volatile.Read(ref field);
-        set => Volatile.Write(ref field, value);
-    }
+    /// <summary>Whether there is no disk space for state pages that need to be evicted.</summary>
+    public bool StateShortOfSpace => Volatile.Read(ref _loopsShortOfSpace) > 0;
 
     /// <summary>
     /// Whether the disk is full and state pages have also exhausted the memory allowed beyond the budget. No entries are applied
-    /// then, so no requests are accepted. Written by the apply loop.
+    /// then, so no requests are accepted.
     /// </summary>
-    public bool StateOutOfSpace
-    {
-        get => Volatile.Read(ref field);
-        set => Volatile.Write(ref field, value);
-    }
+    public bool StateOutOfSpace => Volatile.Read(ref _loopsOutOfSpace) > 0;
 
     /// <summary>Whether the disk is full, in which case new work is rejected.</summary>
     public bool IsDiskFull => Wal.IsFull || StateShortOfSpace;
@@ -127,4 +110,15 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
     public ulong LastRequestNumber => FirstNumber | (ulong)Interlocked.Read(ref _lastRequest);
 
     public ulong NextRequestNumber() => FirstNumber | (ulong)Interlocked.Increment(ref _lastRequest);
+
+    public void CountLoopsShortOfSpace(int change) => Interlocked.Add(ref _loopsShortOfSpace, change);
+
+    /// <summary>Changes the number of apply loops that are paused by a full disk, and returns the new number.</summary>
+    public int CountLoopsOutOfSpace(int change) => Interlocked.Add(ref _loopsOutOfSpace, change);
+
+    public void RaiseHighestClusterVersion(byte version)
+    {
+        for (byte seen = HighestClusterVersion; seen < version; seen = HighestClusterVersion)
+            Interlocked.CompareExchange(ref _highestClusterVersion, version, seen);
+    }
 }

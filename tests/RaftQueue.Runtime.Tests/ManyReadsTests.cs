@@ -14,18 +14,20 @@ public sealed class ManyReadsTests
         var cluster = new SimulatedCluster(3, 1, seed: 412);
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
-        NodeShared shared = leader.Node!.Parts.Shared;
+        ApplyLoop apply = leader.Node!.Parts.ApplyLoops[0];
         var turns = new HashSet<long>();
         var order = new List<int>();
         for (int i = 0; i < 40; i++)
         {
             int number = i;
-            leader.Node.Parts.Apply.Post(() =>
-            {
-                turns.Add(shared.ApplyBusySinceMicroseconds);
-                order.Add(number);
-                cluster.Clock.AdvanceTo(cluster.Clock.MonotonicMicroseconds + 3_000);
-            });
+            leader
+                .Node.Parts.ApplyLoops[0]
+                .Post(() =>
+                {
+                    turns.Add(apply.BusySinceMicroseconds);
+                    order.Add(number);
+                    cluster.Clock.AdvanceTo(cluster.Clock.MonotonicMicroseconds + 3_000);
+                });
         }
 
         cluster.RunUntil(() => order.Count == 40, "all are done");
@@ -40,7 +42,7 @@ public sealed class ManyReadsTests
         using var cluster = new SimulatedCluster(1, 1, seed: 413);
         cluster.StartAll();
         NodeShared node = cluster.AwaitLeader().Node!.Parts.Shared;
-        var loop = new ApplyLoop(node, new StatisticsFile(node.Options, cluster[1].Disk, node.Log));
+        var loop = new ApplyLoop(node, 0, new(shards: 1));
         var order = new List<string>();
         loop.Post(() => cluster.Clock.AdvanceMs(10));
         loop.Post(() => order.Add("remaining"));
@@ -62,7 +64,7 @@ public sealed class ManyReadsTests
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         cluster.Enqueue(leader, "work", "1");
-        NodeShared shared = leader.Node!.Parts.Shared;
+        ApplyLoop apply = leader.Node!.Parts.ApplyLoops[0];
         var turns = new HashSet<long>();
         List<Task<ReadOutcome>> reads =
         [
@@ -72,7 +74,7 @@ public sealed class ManyReadsTests
                     leader
                         .Node.ReadAsync(new ShardId(0), ReadConsistency.Linearizable, 0, (_, _, _) =>
                         {
-                            turns.Add(shared.ApplyBusySinceMicroseconds);
+                            turns.Add(apply.BusySinceMicroseconds);
                             cluster.Clock.AdvanceTo(cluster.Clock.MonotonicMicroseconds + 3_000);
                             return true;
                         })

@@ -162,14 +162,13 @@ public sealed class WatchTests
         var cluster = new SimulatedCluster(3, 1, seed: 98);
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
-        var watch = new ApplyWatch(leader.Node!.Parts.Shared);
-        ShardReplica[] shards = [.. leader.Node.Parts.Replica.Shards];
-        leader.Node.Parts.Shared.ApplyBusySinceMicroseconds = 1_000_000;
-        watch.Sweep(shards, 1_010_000);
-        watch.Sweep(shards, 1_035_000);
-        watch.Sweep(shards, 6_000_000);
+        var watch = new ApplyWatch(leader.Node!.Parts.ApplyLoops[0]);
+        leader.Node.Parts.ApplyLoops[0].BusySinceMicroseconds = 1_000_000;
+        watch.Sweep(1_010_000);
+        watch.Sweep(1_035_000);
+        watch.Sweep(6_000_000);
         Assert.InRange(6_000_000 - watch.StuckSinceMicroseconds, 100_000, 150_000);
-        watch.Sweep(shards, 6_025_000);
+        watch.Sweep(6_025_000);
         Assert.InRange(6_025_000 - watch.StuckSinceMicroseconds, 125_000, 175_000);
     }
 

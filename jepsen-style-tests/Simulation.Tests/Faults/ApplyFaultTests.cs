@@ -20,7 +20,7 @@ public sealed class ApplyFaultTests
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster.AwaitLeader(), "work", "1").Kind);
         cluster.RunFor(3_000);
         Assert.Null(hung.Loops!.StalledSince(Loop.Apply));
-        Assert.Equal(0, hung.Node.Parts.Shared.ApplyBusySinceMicroseconds);
+        Assert.Equal(0, hung.Node.Parts.ApplyLoops[0].BusySinceMicroseconds);
         cluster.AwaitSameState();
     }
 
@@ -35,12 +35,12 @@ public sealed class ApplyFaultTests
         Hang(cluster, hung, 3_000);
         // Keep resetting the time since which the apply loop has been busy, so that the leader never notices the stall. The
         // checker must report that it still leads.
-        NodeShared shared = hung.Node!.Parts.Shared;
+        ApplyLoop apply = hung.Node!.Parts.ApplyLoops[0];
         var violated = Assert.Throws<PropertyViolatedException>(() =>
             cluster.RunUntil(
                 () =>
                 {
-                    shared.ApplyBusySinceMicroseconds = 0;
+                    apply.BusySinceMicroseconds = 0;
                     return false;
                 },
                 "a checker reports a violation",
@@ -122,13 +122,13 @@ public sealed class ApplyFaultTests
             Hang(cluster, others[1], 2_000);
         cluster.RunFor(100);
         Hang(cluster, hung, 9_000);
-        NodeShared shared = hung.Node!.Parts.Shared;
+        ApplyLoop apply = hung.Node!.Parts.ApplyLoops[0];
         long begin = cluster.Clock.MonotonicMicroseconds;
         var violated = Assert.Throws<PropertyViolatedException>(() =>
             cluster.RunUntil(
                 () =>
                 {
-                    shared.ApplyBusySinceMicroseconds = 0;
+                    apply.BusySinceMicroseconds = 0;
                     return false;
                 },
                 "a checker reports a violation",

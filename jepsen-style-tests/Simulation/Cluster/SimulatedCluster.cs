@@ -93,7 +93,9 @@ internal sealed class SimulatedCluster : IDisposable
                 SimulatedPeer peer = Network.Join(node.Id, source);
                 return new NodePeers(peer, peer);
             },
-            InlineCompletions: true
+            InlineCompletions: true,
+            // Nodes differ in their number of apply loops, on which their states must not depend.
+            Cores: (int)node.Id.Value
         );
         node.Loops = loops;
         long syncErrors = node.Disk.SyncErrors;
@@ -101,11 +103,11 @@ internal sealed class SimulatedCluster : IDisposable
         RequireNoSyncErrors(node, syncErrors);
         // A node detects a stuck apply loop from the time at which the loop became busy. No code runs during a simulated hang, so
         // set that time here, as a real loop would have before it hung.
-        NodeShared shared = node.Node.Parts.Shared;
+        ApplyLoop[] applyLoops = node.Node.Parts.ApplyLoops;
         loops.StallChanged = (name, isStalled) =>
         {
-            if (name == Loop.Apply)
-                shared.ApplyBusySinceMicroseconds = isStalled ? node.Clock.MonotonicMicroseconds : 0;
+            if (Array.Find(applyLoops, loop => loop.Name == name) is { } apply)
+                apply.BusySinceMicroseconds = isStalled ? node.Clock.MonotonicMicroseconds : 0;
         };
     }
 

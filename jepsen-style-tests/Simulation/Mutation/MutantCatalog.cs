@@ -53,6 +53,7 @@ internal static class MutantCatalog
         new(Mutant.FailedJobKeepsItsSlot, "P10", 20, Limiting(Often(Die))),
         new(Mutant.ExpiredLeaseKeepsItsPermit, "P10", 20, Limiting(Often(Die))),
         new(Mutant.FailedJobLeavesItsGroup, "P7", 20, Often(Die)),
+        new(Mutant.SequenceReturnsReversed, "P7", 20, Often(Die)),
         new(Mutant.GroupKeepsItsTurn, "P6", 20, Often(Die)),
         new(Mutant.ScheduleFiresTwiceAtFailover, "P12", 20, Scheduling(Often(Die))),
         new(Mutant.DeadLetterWithoutKey, "P13", 40, Limiting(Shards(Often(Die)))),

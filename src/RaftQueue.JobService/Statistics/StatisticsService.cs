@@ -32,15 +32,15 @@ public sealed class StatisticsService(Node node) : IDisposable
         await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            StatisticsSnapshot? snapshot = null;
+            var snapshot = new StatisticsSnapshot([], [], 0);
             long backlog = 0;
-            reads[0] = await node.ReadStatisticsAsync(reads[0].Shard, (statistics, store) =>
+            reads[0] = await node.ReadStatisticsAsync(node.ShardsOf(query.Queue), (statistics, store) =>
                 {
-                    snapshot = statistics.Snapshot(query.Queue, caller.Queues, query.Type);
+                    snapshot = snapshot.Concat(statistics.Snapshot(query.Queue, caller.Queues, query.Type));
                     backlog = store.BacklogOf(query.Queue);
                 })
                 .ConfigureAwait(false);
-            return (reads, reads[0].Decided ? new StatisticsReport(snapshot!, query, backlog, node.Clock.WallUnixMs) : null);
+            return (reads, reads[0].Decided ? new StatisticsReport(snapshot, query, backlog, node.Clock.WallUnixMs) : null);
         }
         finally
         {
@@ -52,7 +52,7 @@ public sealed class StatisticsService(Node node) : IDisposable
     public async Task<(ReadOutcome Read, IEnumerable<WorkerActivity> Workers)> ReadWorkersAsync(Caller caller)
     {
         List<WorkerActivity> workers = [];
-        ReadOutcome read = await node.ReadStatisticsAsync(default, (statistics, _) => workers = statistics.Workers(caller.Queues))
+        ReadOutcome read = await node.ReadStatisticsAsync(node.Shards, (part, _) => workers.AddRange(part.Workers(caller.Queues)))
             .ConfigureAwait(false);
         long fromMs = Period.Day(node.Clock.WallUnixMs).FromMs;
         return (

@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs;
 /// <summary>
 /// Chooses the next batch of succeeded jobs that a shard removes early. The leader plans between entries, because a quota's
 /// history can be in any shard, and applying the log cannot read other shards. Each leader plans a quota for all shards in the
-/// same way, and proposes its own part.
+/// same way, from the <see cref="HistoryCandidates"/> of the others, and proposes its own part.
 /// </summary>
 public sealed class HistoryPlan
 {
@@ -19,27 +19,34 @@ public sealed class HistoryPlan
     /// <summary>For how long a quota makes room for a request that it has rejected.</summary>
     private const long RejectionMs = 60_000;
 
+    // Names break ties. Otherwise, the leaders of two shards could each leave the last job to the other.
+    private static readonly Comparer<Source> LargestFirst = Comparer<Source>.Create(
+        static (a, b) => a.LeftBytes != b.LeftBytes ? b.LeftBytes.CompareTo(a.LeftBytes) : a.Name.SequenceCompareTo(b.Name)
+    );
+
     private readonly JobStore _own;
     private readonly long _nowMs;
     private readonly List<(long Slot, ulong Sequence)> _jobs = [];
-
-    // For each queue from which jobs were chosen: the slot after the last job examined, and the size of the chosen ones.
-    private readonly Dictionary<QueueState, (long NextSlot, long Bytes)> _chosen = [];
+    private readonly Dictionary<QueueState, Source> _sources = [];
     private int _examined;
     private long _bytes;
 
-    /// <summary>Plans a batch without changing any replicated state. Must be called on the thread that applies entries.</summary>
+    /// <summary>Plans a batch without changing any replicated state. Must be called on the thread of its shard.</summary>
     /// <param name="own">The shard that removes the jobs.</param>
-    /// <param name="all">This node's state of all shards.</param>
+    /// <param name="all">This node's stores, of which only the published quota usage is read.</param>
     /// <param name="nowMs">The cluster time.</param>
-    public HistoryPlan(JobStore own, IReadOnlyList<JobStore> all, long nowMs)
+    /// <param name="others">The <see cref="Candidates"/> of the other shards, if <see cref="NeedsOtherShards"/>.</param>
+    public HistoryPlan(JobStore own, IReadOnlyList<JobStore> all, long nowMs, IEnumerable<HistoryCandidates> others)
+        : this(own, nowMs)
+    {
+        Choose(ExcessOfState(own), QueuesOf(prefix: []));
+        ChooseForQuotas(all, [.. others.Select(static queue => new Source(queue.HistoryBytes) { Remote = queue })]);
+    }
+
+    private HistoryPlan(JobStore own, long nowMs)
     {
         (_own, _nowMs) = (own, nowMs);
-        foreach (JobStore store in all)
-            store.Tables.Pages.BeginStep();
-        Choose(ExcessOfState(own), QueuesOf(own.Tables, prefix: []));
-        foreach (QuotaRow row in own.Quotas.Rows)
-            Choose(ExcessOf(row, all, nowMs), all.SelectMany(store => QueuesOf(store.Tables, row.Quota)));
+        own.Tables.Pages.BeginStep();
     }
 
     /// <summary>The command to propose, or null if this shard has nothing to remove yet.</summary>
@@ -50,7 +57,27 @@ public sealed class HistoryPlan
 
     /// <summary>Returns whether a shard has history in a state or quota that is short of room. Thread-safe.</summary>
     public static bool IsNeeded(JobStore own, IReadOnlyList<JobStore> all, long nowMs) =>
-        own.HistoryBytes > 0 && (ExcessOfState(own) > 0 || own.Quotas.Rows.Any(row => ExcessOf(row, all, nowMs) > 0));
+        own.HistoryBytes > 0 && (ExcessOfState(own) > 0 || NeedsOtherShards(own, all, nowMs));
+
+    /// <summary>Returns whether a shard has history in a quota that is short of room. Thread-safe.</summary>
+    public static bool NeedsOtherShards(JobStore own, IReadOnlyList<JobStore> all, long nowMs) =>
+        own.Quotas.Rows.Any(row => ExcessOf(row, all, nowMs) > 0);
+
+    /// <summary>Returns what a shard would remove if it alone had to make room in the quotas. Called on its thread.</summary>
+    public static HistoryCandidates[] Candidates(JobStore own, IReadOnlyList<JobStore> all, long nowMs)
+    {
+        var plan = new HistoryPlan(own, nowMs);
+        plan.ChooseForQuotas(all, []);
+        return
+        [
+            .. plan._sources.Values.Select(each => new HistoryCandidates(
+                each.Queue!.Name,
+                each.HistoryBytes,
+                each.JobBytes,
+                plan.IsTruncated
+            )),
+        ];
+    }
 
     /// <summary>Returns whether a request fits into an empty quota, but not into the part that history leaves free.</summary>
     internal static bool NeedsExtraRoom(long bytes, long maxBytes) =>
@@ -81,51 +108,83 @@ public sealed class HistoryPlan
     private static long Excess(long usedBytes, long maxBytes, int thresholdPercent) =>
         usedBytes * 100 > maxBytes * thresholdPercent ? usedBytes - (maxBytes * (thresholdPercent - 1) / 100) : 0;
 
-    private static IEnumerable<(ShardState, QueueState)> QueuesOf(ShardState state, Quota quota) =>
-        quota.IsPrefix ? QueuesOf(state, quota.Stem())
-        : state.Queues.Find(quota.Stem()) is { } queue ? [(state, queue)]
-        : [];
-
-    private static IEnumerable<(ShardState, QueueState)> QueuesOf(ShardState state, byte[] prefix)
+    private void ChooseForQuotas(IReadOnlyList<JobStore> all, Source[] others)
     {
-        QueueTable queues = state.Queues;
-        if (queues.Find(prefix) is { } exact)
-            yield return (state, exact);
-        for (int i = queues.IndexAfter(prefix); i < queues.Count && queues.NameAt(i).AsSpan().StartsWith(prefix); i++)
-            yield return (state, queues[i]);
+        foreach (QuotaRow row in _own.Quotas.Rows)
+        {
+            byte[] stem = row.Quota.Stem();
+            bool Matches(byte[] name) => name.AsSpan().StartsWith(stem) && (row.Quota.IsPrefix || name.Length == stem.Length);
+            Choose(
+                ExcessOf(row, all, _nowMs),
+                QueuesOf(stem).TakeWhile(queue => Matches(queue.Name)),
+                others.Where(other => Matches(other.Remote!.Queue))
+            );
+        }
     }
+
+    private IEnumerable<QueueState> QueuesOf(byte[] prefix)
+    {
+        QueueTable queues = _own.Tables.Queues;
+        if (queues.Find(prefix) is { } exact)
+            yield return exact;
+        for (int i = queues.IndexAfter(prefix); i < queues.Count && queues.NameAt(i).AsSpan().StartsWith(prefix); i++)
+            yield return queues[i];
+    }
+
+    private bool MayRemoveFrom(QueueState queue) =>
+        queue.Record.HistoryBytes > 0
+        && queue.LastKeptSlot != queue.Record.Finished.Tail
+        && queue.NextRemovableMs <= _nowMs
+        && !JobHistory.IsKeptIn(queue);
+
+    private Source SourceOf(QueueState queue) =>
+        _sources.GetValueOrDefault(queue) ?? (_sources[queue] = new Source(queue.Record.HistoryBytes) { Queue = queue });
 
     /// <summary>Chooses jobs of about this size in total, each from the queue that then has the most history.</summary>
-    private void Choose(long excessBytes, IEnumerable<(ShardState, QueueState)> queues)
+    private void Choose(long excessBytes, IEnumerable<QueueState> queues, IEnumerable<Source>? others = null)
     {
-        if (excessBytes <= 0 || IsTruncated)
+        if (excessBytes <= 0)
             return;
-        var largest = new PriorityQueue<(ShardState State, QueueState Queue), long>();
-        foreach ((ShardState state, QueueState queue) in queues)
+        var largest = new PriorityQueue<Source, Source>(LargestFirst);
+        foreach (Source source in queues.Where(MayRemoveFrom).Select(SourceOf).Concat(others ?? []))
         {
-            excessBytes -= _chosen.GetValueOrDefault(queue).Bytes;
-            bool isAllKept = queue.LastKeptSlot == queue.Record.Finished.Tail;
-            if (HistoryLeftIn(queue) > 0 && !isAllKept && queue.NextRemovableMs <= _nowMs && !JobHistory.IsKeptIn(queue))
-                largest.Enqueue((state, queue), -HistoryLeftIn(queue));
+            excessBytes -= source.ChosenBytes;
+            largest.Enqueue(source, source);
         }
 
-        while (excessBytes > 0 && !IsTruncated && largest.TryDequeue(out (ShardState State, QueueState Queue) next, out _))
+        while (excessBytes > 0 && !IsTruncated && largest.TryDequeue(out Source? next, out _))
         {
-            if (ChooseOldest(next.State, next.Queue) is not { } bytes)
+            if ((next.Remote is { } remote ? ChooseCandidate(remote, next.JobBytes.Count) : ChooseOldest(next)) is not { } bytes)
                 continue;
             excessBytes -= bytes;
-            largest.Enqueue(next, -HistoryLeftIn(next.Queue));
+            _bytes += bytes;
+            next.ChosenBytes += bytes;
+            next.JobBytes.Add(bytes);
+            largest.Enqueue(next, next);
         }
     }
 
-    private long HistoryLeftIn(QueueState queue) => queue.Record.HistoryBytes - _chosen.GetValueOrDefault(queue).Bytes;
+    private long? ChooseCandidate(HistoryCandidates queue, int position)
+    {
+        if (position < queue.JobBytes.Count)
+        {
+            _examined++;
+            return queue.JobBytes[position];
+        }
+
+        // The queue may have more removable jobs, so a smaller queue must not lose its history instead.
+        if (queue.IsTruncated)
+            _examined = RemoveHistoryCommand.MaxJobs;
+        return null;
+    }
 
     /// <summary>Chooses the queue's next removable job and returns its size, or null if none is found.</summary>
-    private long? ChooseOldest(ShardState state, QueueState queue)
+    private long? ChooseOldest(Source source)
     {
+        (ShardState state, QueueState queue) = (_own.Tables, source.Queue!);
         // The queue's hints never pass a chosen job, because the plan may not be carried out.
-        bool isFirst = !_chosen.TryGetValue(queue, out (long NextSlot, long Bytes) chosen);
-        long slot = chosen.NextSlot;
+        bool isFirst = source.JobBytes.Count == 0;
+        long slot = source.NextSlot;
         if (isFirst)
             slot = queue.LastKeptSlot == 0 ? queue.Record.Finished.Head : (long)state.Jobs.Load(queue.LastKeptSlot).Next;
         while (slot != 0 && !IsTruncated)
@@ -144,14 +203,32 @@ public sealed class HistoryPlan
                 queue.NextRemovableMs = atMs;
             if (atMs > _nowMs)
                 break;
-            long bytes = state.Bytes.Of(job);
-            _bytes += bytes;
-            _chosen[queue] = (job.Next, chosen.Bytes + bytes);
-            if (state == _own.Tables)
-                _jobs.Add((slot, job.Sequence));
-            return bytes;
+            source.NextSlot = job.Next;
+            _jobs.Add((slot, job.Sequence));
+            return state.Bytes.Of(job);
         }
 
         return null;
+    }
+
+    /// <summary>A queue of this shard or of another, and the jobs chosen from it.</summary>
+    private sealed class Source(long historyBytes)
+    {
+        public QueueState? Queue { get; init; }
+
+        public HistoryCandidates? Remote { get; init; }
+
+        public ReadOnlySpan<byte> Name => Queue?.Name ?? Remote!.Queue;
+
+        public long HistoryBytes => historyBytes;
+
+        public List<long> JobBytes { get; } = [];
+
+        public long ChosenBytes { get; set; }
+
+        public long LeftBytes => historyBytes - ChosenBytes;
+
+        /// <summary>The slot after the last chosen job.</summary>
+        public long NextSlot { get; set; }
     }
 }

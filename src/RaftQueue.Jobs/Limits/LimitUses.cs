@@ -19,6 +19,9 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 
     public PermitLoans Loans => field ??= new PermitLoans(state, this, _slab, _index);
 
+    /// <summary>What the other shards may read, or null if there are none.</summary>
+    public FullLimits? Full { get; private set; }
+
     /// <summary>Returns how many more jobs may start now; zero or less means none.</summary>
     /// <param name="now">The current time in Unix milliseconds.</param>
     /// <param name="queue">The requesting queue's name, empty for another shard, or null to ignore whose turn it is.</param>
@@ -53,10 +56,25 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         return use.Requested > 0
             || use.Spare > 0
             || use.Running >= state.Limits.For(name)!.Concurrency
-            || (
-                state.OtherShard?.Invoke(state.ShardOf(name)) is { } home
-                && home.LimitUses.FreePermits(name, Math.Max(now, home.Now)) <= 0
-            );
+            || state.FullLimitsOf?.Invoke(state.ShardOf(name))?.Contains(name, now) == true;
+    }
+
+    /// <summary>Returns when a configured limit will have a free permit if its usage does not change.</summary>
+    public long FullUntilMs(ReadOnlySpan<byte> name, long now)
+    {
+        LimitUse use = Read(name, now);
+        Limit allowed = state.Limits.For(name)!;
+        return FreeIn(use, name, now) > 0 ? now
+            : FreeSlots(use, allowed, name) <= 0 ? long.MaxValue
+            : PermitsAt(use, allowed.Rate!, use.Claim.ReservesStart ? 2 : 1, now) ?? long.MaxValue;
+    }
+
+    public void BeginPublishing()
+    {
+        Full = new FullLimits(state);
+        TreeEntry last = default;
+        for (int count = 0; count < FullLimits.MaxCount && _index.TryNext(last, out TreeEntry next); count++, last = next)
+            Full.MarkUsed(next.Major);
     }
 
     /// <summary>
@@ -221,6 +239,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     {
         long slot = timer.Value;
         long limit = timer.Minor & TreeEntry.MaxMajor;
+        Full?.MarkUsed(limit);
         LimitUse use = _slab.Read<LimitUse>(slot);
         byte[] name = NameOf(use);
         state.Timers.Remove(timer);
@@ -361,6 +380,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         bool isFound =
             _index.TryNext(new TreeEntry(limit, 0, 0), out TreeEntry entry) && entry.Major == limit && entry.Minor == 0;
         slot = isFound ? entry.Value : 0;
+        Full?.MarkUsed(limit);
         return isFound;
     }
 
@@ -421,18 +441,24 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     /// </summary>
     private void AwaitPermits(long limit, long slot, RateLimit rate, long permits, long now)
     {
-        LimitUse use = _slab.Read<LimitUse>(slot);
+        if (PermitsAt(_slab.Read<LimitUse>(slot), rate, permits, now) is { } at)
+            ScheduleCheck(limit, slot, at);
+    }
+
+    private long? PermitsAt(in LimitUse use, RateLimit rate, long permits, long now)
+    {
         long fewerThan = rate.Permits - use.Unreported - (permits - 1);
         if (PermitsLeft(use, rate, now) >= permits || fewerThan <= 0 || permits > rate.Burst)
-            return;
+            return null;
         long inBucket = now + rate.MsUntilNext(DebtOf(use, rate, now) + ((permits - 1) * rate.PerMs));
         long inSpan = use.Starts.IsNone ? 0 : FewerFrom(use, fewerThan, rate.PerMs);
-        ScheduleCheck(limit, slot, Math.Max(now + 1, Math.Max(inBucket, inSpan)));
+        return Math.Max(now + 1, Math.Max(inBucket, inSpan));
     }
 
     /// <summary>Sets the limit's timer to fire at <c>at</c>, unless it is already set to fire by then.</summary>
     public void ScheduleCheck(long limit, long slot, long at)
     {
+        Full?.MarkUsed(limit);
         LimitUse use = _slab.Read<LimitUse>(slot);
         if (use.TimerAt != 0 && use.TimerAt <= at)
             return;

@@ -140,10 +140,10 @@ internal sealed class ShardState
     public EntryContext Entry { get; } = new();
 
     /// <summary>
-    /// Returns this node's state of another shard, which only reads may use. It is null while an entry is applied, because the
+    /// Returns what another shard has published, which only reads may use. It is null while an entry is applied, because the
     /// shards of different nodes are at different entries.
     /// </summary>
-    public Func<ShardId, ShardState>? OtherShard { get; set; }
+    public Func<ShardId, FullLimits?>? FullLimitsOf { get; set; }
 
     /// <summary>
     /// Whether the state exceeds its high-water mark. New jobs are then rejected, so that existing ones can still finish.

@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs.Statistics;
 
 /// <summary>
 /// The last 24 hours of all queues and job types, derived from the entries that one node applies. It is not part of the
-/// replicated state, and belongs to the thread that applies the entries of all shards. See
+/// replicated state, and belongs to the thread that applies the entries of its shards. See
 /// docs/decisions/0038-statistics-are-derived.md.
 /// </summary>
 public sealed class JobStatistics(int shards, long maxBytes = 28 << 20)
@@ -75,6 +75,26 @@ public sealed class JobStatistics(int shards, long maxBytes = 28 << 20)
         return statistics;
     }
 
+    /// <summary>
+    /// Divides the shards and the memory among several threads. Shard s goes to part s modulo <paramref name="count"/>. This
+    /// object must not be used afterward.
+    /// </summary>
+    public JobStatistics[] Split(int count) =>
+        [
+            .. Enumerable
+                .Range(0, count)
+                .Select(part => new JobStatistics(_shards.Length, maxBytes / count).Take(this, part, count)),
+        ];
+
+    /// <summary>Reverses <see cref="Split"/>. The parts must not be used afterward.</summary>
+    public static JobStatistics Merge(IReadOnlyList<JobStatistics> parts)
+    {
+        var all = new JobStatistics(parts[0]._shards.Length);
+        for (int part = 0; part < parts.Count; part++)
+            all.Take(parts[part], part, parts.Count);
+        return all;
+    }
+
     public void Write(BinaryWriter writer)
     {
         Flush();
@@ -132,6 +152,24 @@ public sealed class JobStatistics(int shards, long maxBytes = 28 << 20)
         if (!_queues.TryGetValue(name, out _lastQueue))
             _queues.Add(name, _lastQueue = new QueueStatistics(name, new Series(_queuesDroppedUntilMs)));
         return _lastQueue;
+    }
+
+    private JobStatistics Take(JobStatistics source, int part, int count)
+    {
+        source.Flush();
+        _latestMs = Math.Max(_latestMs, source._latestMs);
+        _queuesDroppedUntilMs = Math.Max(_queuesDroppedUntilMs, source._queuesDroppedUntilMs);
+        for (int shard = part; shard < _shards.Length; shard += count)
+            _shards[shard] = source._shards[shard];
+        foreach (QueueStatistics queue in source._queues.Values)
+        {
+            if (QueueName.ShardOf(queue.Name, _shards.Length).Value % count != part)
+                continue;
+            _queues.Add(queue.Name, queue);
+            _bytes += queue.CountedBytes;
+        }
+
+        return this;
     }
 
     private IEnumerable<QueueStatistics> Select(byte[] queue, byte[] patterns)

@@ -1,14 +1,14 @@
-using RaftQueue.Jobs;
 using RaftQueue.Jobs.Statistics;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The loop that owns the job state of all shards. It applies committed entries, completes requests, runs reads between entries,
-/// and holds the leader's waiting lease requests. It works in time slices so that none of these tasks starves another.
+/// A loop that owns the job state of one or more shards. It applies committed entries, completes requests, runs reads between
+/// entries, and holds the leader's waiting lease requests. It works in time slices so that none of these tasks starves another.
+/// Shard s belongs to loop s modulo the number of loops. See docs/decisions/0050-shards-apply-in-parallel.md.
 /// </summary>
-internal sealed class ApplyLoop(NodeShared node, StatisticsFile statisticsFile) : ILoopBody
+internal sealed class ApplyLoop(NodeShared node, int number, JobStatistics statistics) : ILoopBody
 {
     private const long SpaceRetryMicroseconds = 200_000;
     private const long InputMicroseconds = 5_000;
@@ -17,26 +17,32 @@ internal sealed class ApplyLoop(NodeShared node, StatisticsFile statisticsFile) 
     private List<Action> _inputs = [];
     private int _nextInput;
     private ShardApply[] _shards = [];
-    private bool _isWarmedUp = !node.WarmsUpJit;
+    private bool _isWarmedUp = !node.WarmsUpJit || number > 0;
+    private bool _isShortOfSpace;
+    private bool _isOutOfSpace;
 
     public ILoopHandle? Handle { get; set; }
 
-    /// <summary>The statistics of all shards. Accessed only on this loop.</summary>
-    public JobStatistics Statistics { get; } = statisticsFile.Load();
+    public string Name => number == 0 ? "apply" : $"apply-{number}";
+
+    /// <summary>The statistics of this loop's shards. Accessed only on this loop.</summary>
+    public JobStatistics Statistics => statistics;
 
     /// <summary>
-    /// The memory used by the lease requests waiting on this node, across all shards. Written only on this loop.
+    /// The monotonic time at which the loop started its current step, or zero while it is idle. An old value indicates that the
+    /// loop has stalled. Thread-safe.
     /// </summary>
-    public long WaitingLeaseBytes { get; set; }
+    public long BusySinceMicroseconds
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
 
-    /// <summary>Each token's part of <see cref="WaitingLeaseBytes"/>, without the memory for the queues.</summary>
-    public TokenShares WaitingLeaseShares { get; } = new();
+    /// <summary>A counter that advances while any of the loop's shards applies entries. Thread-safe.</summary>
+    public long Progress => _shards.Sum(static shard => shard.Progress);
 
-    /// <summary>Sets the shards. Must be called before the loop starts.</summary>
-    public void Use(ShardApply[] shards) => (_shards, node.StoreOf) = (shards, StoreOf);
-
-    /// <summary>Returns a shard's current store. Accessed only on this loop.</summary>
-    public JobStore StoreOf(ShardId shard) => _shards[shard.Value].Store;
+    /// <summary>Adds a shard. Must be called before the loop starts.</summary>
+    public void Add(ShardApply shard) => _shards = [.. _shards, shard];
 
     /// <summary>Runs <paramref name="action"/> on this loop between two entries. May be called from any thread.</summary>
     public void Post(Action action)
@@ -45,21 +51,18 @@ internal sealed class ApplyLoop(NodeShared node, StatisticsFile statisticsFile) 
         Handle?.Wake();
     }
 
-    /// <summary>Saves the statistics for the next start. The loop must have stopped between two entries.</summary>
-    public void SaveStatistics() => statisticsFile.Save(Statistics);
-
     public long RunOnce()
     {
         if (!_isWarmedUp)
             WarmUp();
-        node.ApplyBusySinceMicroseconds = node.Clock.MonotonicMicroseconds;
+        BusySinceMicroseconds = node.Clock.MonotonicMicroseconds;
         bool more = ProcessInputs();
         bool shortOfSpace = false;
         bool outOfSpace = false;
         long next = ILoopBody.Never;
         foreach (ShardApply shard in _shards)
         {
-            node.ApplyBusySinceMicroseconds = node.Clock.MonotonicMicroseconds;
+            BusySinceMicroseconds = node.Clock.MonotonicMicroseconds;
             more |= shard.ApplySlice();
             next = Math.Min(next, shard.Serve(node.Clock.MonotonicMicroseconds));
             shortOfSpace |= shard.MaintainPages(node.Clock.MonotonicMicroseconds);
@@ -67,8 +70,10 @@ internal sealed class ApplyLoop(NodeShared node, StatisticsFile statisticsFile) 
             more |= shard.HasMore;
         }
 
-        node.ApplyBusySinceMicroseconds = 0;
-        node.StateShortOfSpace = shortOfSpace;
+        BusySinceMicroseconds = 0;
+        if (shortOfSpace != _isShortOfSpace)
+            node.CountLoopsShortOfSpace(shortOfSpace ? 1 : -1);
+        _isShortOfSpace = shortOfSpace;
         SetOutOfSpace(outOfSpace);
         if (shortOfSpace)
             next = Math.Min(next, node.Clock.MonotonicMicroseconds + SpaceRetryMicroseconds);
@@ -97,15 +102,16 @@ internal sealed class ApplyLoop(NodeShared node, StatisticsFile statisticsFile) 
 
     private void SetOutOfSpace(bool outOfSpace)
     {
-        if (outOfSpace == node.StateOutOfSpace)
+        if (outOfSpace == _isOutOfSpace)
             return;
-        node.StateOutOfSpace = outOfSpace;
-        if (outOfSpace)
+        _isOutOfSpace = outOfSpace;
+        int loops = node.CountLoopsOutOfSpace(outOfSpace ? 1 : -1);
+        if (outOfSpace && loops == 1)
             node.Log.Error(
                 "the disk is full and the state exceeds its memory budget; "
                     + "applying entries is paused until disk space is available"
             );
-        else
+        else if (loops == 0)
             node.Log.Info("disk space is available for state pages again; applying entries has resumed");
     }
 

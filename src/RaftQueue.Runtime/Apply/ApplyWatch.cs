@@ -1,10 +1,7 @@
 namespace RaftQueue.Runtime;
 
-/// <summary>
-/// Detects whether the apply loop, which applies the committed entries of all shards, is busy but has stopped making progress.
-/// Runs on the replica loop.
-/// </summary>
-internal sealed class ApplyWatch(NodeShared node)
+/// <summary>Detects whether an apply loop is busy but has stopped making progress. Runs on the replica loop.</summary>
+internal sealed class ApplyWatch(ApplyLoop loop)
 {
     /// <summary>
     /// The longest expected interval between two calls to <see cref="Sweep"/>. A longer gap means that the replica loop itself
@@ -26,12 +23,9 @@ internal sealed class ApplyWatch(NodeShared node)
     /// <summary>
     /// Samples the apply loop's progress and updates <see cref="StuckSinceMicroseconds"/>. Called every few dozen milliseconds.
     /// </summary>
-    public void Sweep(IReadOnlyList<ShardReplica> shards, long nowMicroseconds)
+    public void Sweep(long nowMicroseconds)
     {
-        long progress = 0;
-        foreach (ShardReplica shard in shards)
-            progress += shard.Apply.Progress;
-        (long Slice, long Headway) seen = (node.ApplyBusySinceMicroseconds, progress);
+        (long Slice, long Headway) seen = (loop.BusySinceMicroseconds, loop.Progress);
         // Discount time in which the replica loop itself did not run, as in a suspended process. The apply loop may not have run
         // either.
         _seenAt += Math.Max(0, nowMicroseconds - _sweptAt - MaxSweepIntervalMicroseconds);

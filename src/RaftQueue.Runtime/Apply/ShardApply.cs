@@ -63,11 +63,11 @@ internal sealed class ShardApply
         _times = new JobTimes(node.Options.Meter);
         Shard = shard;
         State = state;
-        Store.ReadOtherShards(loop.StoreOf);
+        ShareFullLimits();
         loop.Statistics.ContinueFrom(Store);
         _replayFrom = (state.Store.AppliedIndex, node.Clock.MonotonicMicroseconds);
         _reads = new WaitingReads(this, node);
-        Leases = new LeaseWaiters(this, loop, node);
+        Leases = new LeaseWaiters(this, node);
         Enqueues = new WaitingEnqueues(this);
         Watches = new JobWatches(this, node);
         Hashes = new StateHashResponder(this, node);
@@ -461,7 +461,7 @@ internal sealed class ShardApply
         OpenShard old = State;
         _loops.Evictions.Serve(state.Pages);
         State = state;
-        Store.ReadOtherShards(_loop.StoreOf);
+        ShareFullLimits();
         _loop.Statistics.ContinueFrom(Store);
         if (_replayFrom is { } from)
             _replayFrom = (Store.AppliedIndex, from.At);
@@ -472,6 +472,12 @@ internal sealed class ShardApply
         Leases.StateReplaced();
         Watches.StateReplaced();
         Publish();
+    }
+
+    private void ShareFullLimits()
+    {
+        if (_node.Options.Shards > 1)
+            Store.ShareFullLimits(shard => _node.StoreOf(shard));
     }
 
     private void Publish()
@@ -502,7 +508,7 @@ internal sealed class ShardApply
             HasTimerBacklog = Store.HasTimerBacklog,
             ScheduleOverdueSinceMs = Store.ScheduleOverdueSinceMs,
         };
-        _node.HighestClusterVersion = Math.Max(_node.HighestClusterVersion, Store.ClusterVersion);
+        _node.RaiseHighestClusterVersion(Store.ClusterVersion);
         // The replica loop sleeps until the earliest timer that it knows of, so wake it if that timer's due time changed, a step
         // of background work ended, or the leader already has work to do.
         if (

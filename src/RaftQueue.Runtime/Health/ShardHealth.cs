@@ -65,7 +65,7 @@ internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
         if (nowMs - _sweptAtMs > PauseMs)
             _holdsUntilMs = nowMs + HoldAfterPauseMs;
         _sweptAtMs = nowMs;
-        long stuckSince = replica.Loop.ApplyWatch.StuckSinceMicroseconds;
+        long stuckSince = replica.Loop.ApplyStuckSinceMicroseconds;
         Sample = Measure(stuckSince, nowMicroseconds);
         Stall = StallVerdict.Decide(Sample, node.Options.ElectionTimeoutMs, RequestTimeoutMs);
         raft.IsLogStalled = Stall.IsLogStalled;

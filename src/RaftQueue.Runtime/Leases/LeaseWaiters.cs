@@ -14,7 +14,7 @@ namespace RaftQueue.Runtime;
 /// an empty response after a heartbeat round has confirmed the leadership, provided that its queues are still empty at that
 /// round's index. Used only on the apply loop.
 /// </summary>
-internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared node)
+internal sealed partial class LeaseWaiters(ShardApply apply, NodeShared node)
 {
     private const long ConfirmationRetryMicroseconds = 10_000;
     private const long MaxPermitWaitMicroseconds = 1_000_000;
@@ -60,7 +60,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         foreach (LeaseWaiter waiter in _byRequest.Values)
         {
             waiter.MoveTo(WaiterState.Completed);
-            loop.WaitingLeaseShares.Add(waiter.ShareName, -waiter.Bytes);
+            node.WaitingLeases.AddToShare(waiter.ShareName, -waiter.Bytes);
         }
 
         _byRequest.Clear();
@@ -153,8 +153,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         if (bodyBytes > ManyQueuesBytes)
             maxBytes -= maxBytes / 4;
         bool areTooMany = _byRequest.Count >= node.Options.MaxLeaseWaiters;
-        long freeBytes = maxBytes - loop.WaitingLeaseBytes;
-        if (!areTooMany && bodyBytes <= freeBytes && loop.WaitingLeaseShares.Allows(shareName, bodyBytes, freeBytes))
+        if (!areTooMany && node.WaitingLeases.HasRoom(shareName, bodyBytes, maxBytes))
             return true;
         node.Rejections.Add(areTooMany ? Bound.WaitingLeases : Bound.WaitingLeaseBytes);
         return false;
@@ -342,7 +341,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         }
 
         Charge(waiter.Bytes);
-        loop.WaitingLeaseShares.Add(waiter.ShareName, waiter.Bytes);
+        node.WaitingLeases.AddToShare(waiter.ShareName, waiter.Bytes);
     }
 
     private WaitingQueue QueueOf(ReadOnlySpan<byte> name)
@@ -361,7 +360,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     private void Charge(long bytes)
     {
         Bytes += bytes;
-        loop.WaitingLeaseBytes += bytes;
+        node.WaitingLeases.Add(bytes);
     }
 
     /// <summary>
@@ -397,7 +396,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         waiter.MoveTo(WaiterState.Completed);
         _byRequest.Remove((waiter.Origin, waiter.Number));
         Charge(-waiter.Bytes);
-        loop.WaitingLeaseShares.Add(waiter.ShareName, -waiter.Bytes);
+        node.WaitingLeases.AddToShare(waiter.ShareName, -waiter.Bytes);
         _pullingAhead.Remove(waiter);
         if (waiter.KeyNode is { List: { } retries } repeat)
         {

@@ -38,10 +38,25 @@ internal sealed class HistoryDuty(ShardReplica replica)
         if (!HistoryPlan.IsNeeded(replica.Apply.Store, Stores(), nowMs))
             return;
         _isPlanning = true;
-        replica.Apply.Post(() =>
+        bool asksOthers = HistoryPlan.NeedsOtherShards(replica.Apply.Store, Stores(), nowMs);
+        Plan(new Queue<ShardReplica>(replica.Loop.Shards.Where(shard => asksOthers && shard != replica)), [], nowMs, term);
+    }
+
+    /// <summary>Collects the candidates on each other shard's apply loop in turn, and then plans on this shard's.</summary>
+    private void Plan(Queue<ShardReplica> others, List<HistoryCandidates> candidates, long nowMs, Term term)
+    {
+        ShardApply next = (others.TryDequeue(out ShardReplica? other) ? other : replica).Apply;
+        next.Post(() =>
         {
-            var plan = new HistoryPlan(replica.Apply.Store, Stores(), nowMs);
-            replica.Loop.Post(at => Planned(plan, term, at));
+            if (other is null)
+            {
+                var plan = new HistoryPlan(next.Store, Stores(), nowMs, candidates);
+                replica.Loop.Post(at => Planned(plan, term, at));
+                return;
+            }
+
+            candidates.AddRange(HistoryPlan.Candidates(next.Store, Stores(), nowMs));
+            Plan(others, candidates, nowMs, term);
         });
     }
 

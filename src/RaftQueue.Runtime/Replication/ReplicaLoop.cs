@@ -27,7 +27,23 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 
     public PeerTable Peers { get; } = new(node);
 
-    public ApplyWatch ApplyWatch { get; } = new(node);
+    public ApplyWatch[] ApplyWatches { get; init; } = [];
+
+    /// <summary>The earliest time since which an apply loop is stuck, or 0. One such loop makes the whole node unfit.</summary>
+    public long ApplyStuckSinceMicroseconds
+    {
+        get
+        {
+            long earliest = 0;
+            foreach (ApplyWatch watch in ApplyWatches)
+            {
+                if (watch.StuckSinceMicroseconds is not 0 and var since && (earliest == 0 || since < earliest))
+                    earliest = since;
+            }
+
+            return earliest;
+        }
+    }
 
     public HealthReports Health { get; } = new(node);
 
@@ -166,7 +182,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
         if (sweep)
         {
             _sweptAt = now;
-            ApplyWatch.Sweep(_shards, now);
+            foreach (ApplyWatch watch in ApplyWatches)
+                watch.Sweep(now);
         }
 
         foreach (ShardReplica shard in _shards)

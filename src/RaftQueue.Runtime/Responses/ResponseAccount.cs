@@ -81,8 +81,9 @@ public sealed class ResponseAccount : IDisposable
     /// <summary>Like <see cref="TryReserve"/>, but adds a result to those that the request has read before.</summary>
     internal bool TryAdd(int resultBytes)
     {
-        _resultBytes = Math.Max(resultBytes, Math.Min(_resultBytes + resultBytes, MaxAccumulatedBytes));
-        return resultBytes == 0 || TryReserve(_resultBytes);
+        // A request can read several shards at the same time.
+        long totalBytes = Math.Min(Interlocked.Add(ref _resultBytes, resultBytes), MaxAccumulatedBytes);
+        return resultBytes == 0 || TryReserve(Math.Max(resultBytes, totalBytes));
     }
 
     /// <summary>Charges a result, or returns false if it must be discarded. Called on the apply loop.</summary>

@@ -17,7 +17,7 @@ internal static class CapacityReader
             new(Bound.PendingRequests, node.Replies.Count, options.MaxPendingRequests),
             new(Bound.PendingRequestBytes, node.Replies.Bytes, options.MaxPendingBytes),
             new(Bound.PendingReads, node.Reads.Count, options.MaxOpenReads),
-            new(Bound.WaitingLeaseBytes, parts.Apply.WaitingLeaseBytes, options.MaxLeaseWaiterBytes),
+            new(Bound.WaitingLeaseBytes, parts.Shared.WaitingLeases.Bytes, options.MaxLeaseWaiterBytes),
             new(Bound.Backups, runningBackups, BackupService.MaxRunning),
             .. ofHost,
         ];

@@ -35,7 +35,8 @@ internal static class NodeStartup
             new SystemRandomSource(),
             new NodeLog(logger),
             transfers => options.IsEmbedded ? new NodePeers(new NoPeers(), new NoPeers()) : Connect(options, transfers, failed),
-            WarmsUpJit: RuntimeFeature.IsDynamicCodeCompiled
+            WarmsUpJit: RuntimeFeature.IsDynamicCodeCompiled,
+            Cores: Environment.ProcessorCount
         );
         long volumeBytes = StateLimit.VolumeBytes(options.DataDirectory);
         long fittingMiB = StateLimit.FittingMiB(volumeBytes, options.Shards);

@@ -78,7 +78,7 @@ public sealed class StatisticsRestartTests : IDisposable
     {
         _cluster.Start(_node);
         _cluster.AwaitSameState();
-        StatisticsSnapshot snapshot = _node.Node!.Parts.Apply.Statistics.Snapshot([], [.. QueuePatterns.All], type: null);
+        StatisticsSnapshot snapshot = _node.Node!.Parts.ApplyLoops[0].Statistics.Snapshot([], [.. QueuePatterns.All], type: null);
         var total = new Tally();
         Assert.Single(snapshot.Series).AddTo(Period.Hour(snapshot.LatestMs), total);
         return (total[Measure.Enqueued], snapshot.Gaps.Count);

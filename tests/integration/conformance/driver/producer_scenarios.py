@@ -96,4 +96,16 @@ def bad_job_in_batch(t):
     expect("the jobs", t.names(t.queue), sorted(good))
 
 
-SCENARIOS = [outcome_unknown, outcome_failed, enqueue_response_lost, bad_job_in_batch]
+def shared_requests_fit_a_default_nginx(t):
+    def limit_size(exchange):
+        size = len(json.dumps(exchange.request, separators=(",", ":"), ensure_ascii=False).encode())
+        return (413, {}) if size > 1 << 20 else None
+
+    proxy = t.proxy().open()
+    proxy.before = limit_size
+    calls = [t.call(f"large{i}", {"text": "x" * 100_000 + "€" * 30_000}) for i in range(16)]
+    expect("the outcomes", outcomes(t.producer(servers=[proxy.url]).enqueue(calls)), ["enqueued"] * 16)
+    expect("the oversized requests", sum(bool(limit_size(exchange)) for exchange in proxy.exchanges), 0)
+
+
+SCENARIOS = [outcome_unknown, outcome_failed, enqueue_response_lost, bad_job_in_batch, shared_requests_fit_a_default_nginx]

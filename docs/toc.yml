@@ -59,6 +59,7 @@
     - href: guides/waiting.md
     - href: guides/limits.md
     - href: guides/groups.md
+    - href: guides/ordered-batches.md
     - href: guides/queues.md
     - href: guides/outbox.md
       items:
@@ -207,3 +208,5 @@
         - href: decisions/0046-one-interface-for-applications.md
         - href: decisions/0047-push-delivery-has-a-window-per-queue.md
         - href: decisions/0048-overload.md
+        - href: decisions/0049-ordered-batches.md
+        - href: decisions/0050-shards-apply-in-parallel.md

@@ -97,7 +97,7 @@ public sealed class Worker
         {
             IReadOnlyList<JobOutcome> outcomes = await handler([.. items.Select(item => item.RunningJob)], cancellationToken)
                 .ConfigureAwait(false);
-            if (mayStop && outcomes?.Count > 0 && outcomes.Count < items.Count)
+            if (mayStop && outcomes is [.., { IsSuccess: false }] && outcomes.Count < items.Count)
                 outcomes = [.. outcomes, .. Enumerable.Repeat(JobSequence.Unhandled, items.Count - outcomes.Count)];
             if (outcomes?.Count != items.Count || outcomes.Contains(null))
                 throw new InvalidOperationException($"The handler must return one outcome for each of its {items.Count} jobs.");

@@ -33,14 +33,14 @@ public sealed class HistoryPlan
 
     /// <summary>Plans a batch without changing any replicated state. Must be called on the thread of its shard.</summary>
     /// <param name="own">The shard that removes the jobs.</param>
-    /// <param name="all">This node's stores, of which only the published quota usage is read.</param>
+    /// <param name="excesses">The <see cref="QuotaExcesses"/>.</param>
     /// <param name="nowMs">The cluster time.</param>
-    /// <param name="others">The <see cref="Candidates"/> of the other shards, if <see cref="NeedsOtherShards"/>.</param>
-    public HistoryPlan(JobStore own, IReadOnlyList<JobStore> all, long nowMs, IEnumerable<HistoryCandidates> others)
+    /// <param name="others">The <see cref="Candidates"/> of the other shards, for the same excesses.</param>
+    public HistoryPlan(JobStore own, QuotaExcess[] excesses, long nowMs, IEnumerable<HistoryCandidates> others)
         : this(own, nowMs)
     {
         Choose(ExcessOfState(own), QueuesOf(prefix: []));
-        ChooseForQuotas(all, [.. others.Select(static queue => new Source(queue.HistoryBytes) { Remote = queue })]);
+        ChooseForQuotas(excesses, [.. others.Select(static queue => new Source(queue.HistoryBytes) { Remote = queue })]);
     }
 
     private HistoryPlan(JobStore own, long nowMs)
@@ -56,18 +56,18 @@ public sealed class HistoryPlan
     public bool IsTruncated => _examined >= RemoveHistoryCommand.MaxJobs || _bytes >= MaxBytes;
 
     /// <summary>Returns whether a shard has history in a state or quota that is short of room. Thread-safe.</summary>
-    public static bool IsNeeded(JobStore own, IReadOnlyList<JobStore> all, long nowMs) =>
-        own.HistoryBytes > 0 && (ExcessOfState(own) > 0 || NeedsOtherShards(own, all, nowMs));
+    public static bool IsNeeded(JobStore own, QuotaExcess[] excesses) =>
+        own.HistoryBytes > 0 && (ExcessOfState(own) > 0 || excesses.Length > 0);
 
-    /// <summary>Returns whether a shard has history in a quota that is short of room. Thread-safe.</summary>
-    public static bool NeedsOtherShards(JobStore own, IReadOnlyList<JobStore> all, long nowMs) =>
-        own.Quotas.Rows.Any(row => ExcessOf(row, all, nowMs) > 0);
+    /// <summary>Returns the quotas that are short of room and in which a shard has history. Thread-safe.</summary>
+    public static QuotaExcess[] QuotaExcesses(JobStore own, IReadOnlyList<JobStore> all, long nowMs) =>
+        [.. own.Quotas.Rows.Select(row => new QuotaExcess(row.Quota, ExcessOf(row, all, nowMs))).Where(each => each.Bytes > 0)];
 
     /// <summary>Returns what a shard would remove if it alone had to make room in the quotas. Called on its thread.</summary>
-    public static HistoryCandidates[] Candidates(JobStore own, IReadOnlyList<JobStore> all, long nowMs)
+    public static HistoryCandidates[] Candidates(JobStore own, QuotaExcess[] excesses, long nowMs)
     {
         var plan = new HistoryPlan(own, nowMs);
-        plan.ChooseForQuotas(all, []);
+        plan.ChooseForQuotas(excesses, []);
         return
         [
             .. plan._sources.Values.Select(each => new HistoryCandidates(
@@ -108,14 +108,14 @@ public sealed class HistoryPlan
     private static long Excess(long usedBytes, long maxBytes, int thresholdPercent) =>
         usedBytes * 100 > maxBytes * thresholdPercent ? usedBytes - (maxBytes * (thresholdPercent - 1) / 100) : 0;
 
-    private void ChooseForQuotas(IReadOnlyList<JobStore> all, Source[] others)
+    private void ChooseForQuotas(QuotaExcess[] excesses, Source[] others)
     {
-        foreach (QuotaRow row in _own.Quotas.Rows)
+        foreach ((Quota quota, long excessBytes) in excesses)
         {
-            byte[] stem = row.Quota.Stem();
-            bool Matches(byte[] name) => name.AsSpan().StartsWith(stem) && (row.Quota.IsPrefix || name.Length == stem.Length);
+            byte[] stem = quota.Stem();
+            bool Matches(byte[] name) => name.AsSpan().StartsWith(stem) && (quota.IsPrefix || name.Length == stem.Length);
             Choose(
-                ExcessOf(row, all, _nowMs),
+                excessBytes,
                 QueuesOf(stem).TakeWhile(queue => Matches(queue.Name)),
                 others.Where(other => Matches(other.Remote!.Queue))
             );

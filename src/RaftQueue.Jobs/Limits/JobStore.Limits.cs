@@ -14,9 +14,16 @@ public sealed partial class JobStore
     /// </summary>
     public void ShareFullLimits(Func<ShardId, JobStore> storeOf)
     {
+        PublishFullLimits();
+        _state.FullLimitsOf = _fullLimitsOf = shard => storeOf(shard)._state.LimitUses.Full;
+    }
+
+    /// <summary>Does the part of <see cref="ShareFullLimits"/> that reads pages, unless that has been done.</summary>
+    public void PublishFullLimits()
+    {
+        if (_state.LimitUses.Full is not null)
+            return;
         _pages.BeginStep();
         _state.LimitUses.BeginPublishing();
-        _state.FullLimitsOf = _fullLimitsOf = shard => storeOf(shard)._state.LimitUses.Full;
-        _state.LimitUses.Full!.Publish();
     }
 }

@@ -75,6 +75,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         TreeEntry last = default;
         for (int count = 0; count < FullLimits.MaxCount && _index.TryNext(last, out TreeEntry next); count++, last = next)
             Full.MarkUsed(next.Major);
+        Full.Publish();
     }
 
     /// <summary>
@@ -223,6 +224,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         {
             if (next.Minor != 0)
                 continue;
+            Full?.MarkUsed(next.Major);
             LimitUse use = _slab.Read<LimitUse>(next.Value);
             if (use.Claim != default)
                 _slab.Write(next.Value, use with { Claim = default });

@@ -72,9 +72,11 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
                 store.AppliedIndex == info.Index && store.StateHash == info.StateHash,
                 "a checkpoint's state matches its metadata"
             );
-            // The loops read this value at startup. Read it here first, because a corrupt page can still be handled at this
+            // The loops read these values at startup. Read them here first, because a corrupt page can still be handled at this
             // point.
             _ = store.NextDueMs;
+            if (store.Settings.Shards > 1)
+                store.PublishFullLimits();
             return (new OpenShard(pages, store, membership), info);
         }
         catch

@@ -35,28 +35,34 @@ internal sealed class HistoryDuty(ShardReplica replica)
             return;
         _notBefore = nowMicroseconds + IntervalMicroseconds;
         long nowMs = replica.NextStampMs();
-        if (!HistoryPlan.IsNeeded(replica.Apply.Store, Stores(), nowMs))
+        QuotaExcess[] excesses = HistoryPlan.QuotaExcesses(replica.Apply.Store, Stores(), nowMs);
+        if (!HistoryPlan.IsNeeded(replica.Apply.Store, excesses))
             return;
         _isPlanning = true;
-        bool asksOthers = HistoryPlan.NeedsOtherShards(replica.Apply.Store, Stores(), nowMs);
-        Plan(new Queue<ShardReplica>(replica.Loop.Shards.Where(shard => asksOthers && shard != replica)), [], nowMs, term);
+        Plan(excesses, new(replica.Loop.Shards.Where(shard => excesses.Length > 0 && shard != replica)), [], nowMs, term);
     }
 
     /// <summary>Collects the candidates on each other shard's apply loop in turn, and then plans on this shard's.</summary>
-    private void Plan(Queue<ShardReplica> others, List<HistoryCandidates> candidates, long nowMs, Term term)
+    private void Plan(
+        QuotaExcess[] excesses,
+        Queue<ShardReplica> others,
+        List<HistoryCandidates> candidates,
+        long nowMs,
+        Term term
+    )
     {
         ShardApply next = (others.TryDequeue(out ShardReplica? other) ? other : replica).Apply;
         next.Post(() =>
         {
             if (other is null)
             {
-                var plan = new HistoryPlan(next.Store, Stores(), nowMs, candidates);
+                var plan = new HistoryPlan(next.Store, excesses, nowMs, candidates);
                 replica.Loop.Post(at => Planned(plan, term, at));
                 return;
             }
 
-            candidates.AddRange(HistoryPlan.Candidates(next.Store, Stores(), nowMs));
-            Plan(others, candidates, nowMs, term);
+            candidates.AddRange(HistoryPlan.Candidates(next.Store, excesses, nowMs));
+            Plan(excesses, others, candidates, nowMs, term);
         });
     }
 

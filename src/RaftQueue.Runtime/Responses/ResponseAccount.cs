@@ -91,7 +91,8 @@ public sealed class ResponseAccount : IDisposable
     {
         if (TryRaise(totalBytes, mayUseReserve: HasWaited))
             return true;
-        _missingBytes = totalBytes;
+        for (long seen = 0; seen < totalBytes; seen = Volatile.Read(ref _missingBytes))
+            Interlocked.CompareExchange(ref _missingBytes, totalBytes, seen);
         return false;
     }
 

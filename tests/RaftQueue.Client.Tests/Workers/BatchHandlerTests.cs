@@ -54,6 +54,19 @@ public sealed class BatchHandlerTests
         Assert.Equal(succeeded, queue.Calls("ack").Count);
     }
 
+    [Theory]
+    [InlineData(false, 3)]
+    [InlineData(true, 1)]
+    public async Task AnOrderedHandlerOmitsOutcomesOnlyAfterAFailure(bool fails, int nacks)
+    {
+        var queue = new FakeQueue("1", "2", "3");
+        using RaftQueueClient client = queue.Servers.Client();
+        IReadOnlyList<JobOutcome> outcomes = [fails ? JobOutcome.Failed("no") : JobOutcome.Done()];
+        var worker = new Worker(client, Draining, OnlyWhenFull with { Ordered = true }, (_, _) => Task.FromResult(outcomes));
+        await worker.RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
+        Assert.Equal((nacks, 3 - nacks), (queue.Calls("nack").Count, queue.Calls("release").Count));
+    }
+
     [Fact]
     public async Task APartialBatchIsHandledAfterTheMaximumWait()
     {

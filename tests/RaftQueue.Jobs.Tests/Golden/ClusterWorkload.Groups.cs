@@ -1,3 +1,4 @@
+using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
 using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
 
@@ -31,5 +32,30 @@ internal sealed partial class ClusterWorkload
             DeleteQueue(queue);
             cluster.Settle();
         }
+    }
+
+    /// <summary>Ends the members of ordered batches in every way, and out of order.</summary>
+    private void UseOrderedBatches()
+    {
+        string queue = QueueOf(0, "ordered");
+        cluster.Enqueue(queue, Jobs(24, i => new() { Group = $"{i % 2}", Type = i == 21 ? "other" : "change" }));
+        for (int round = 0; round < 12; round++)
+        {
+            List<LeaseToken> tokens = [];
+            byte[] lease = Bodies.Lease([queue], 8, leaseMs: 1_000, orderedBatchTypes: [round % 2 == 0 ? "*" : "change"]);
+            ResultText.Of(CommandType.Lease, false, cluster.Run(queue, CommandType.Lease, lease), tokens: tokens);
+            if (tokens.Count > 4)
+            {
+                cluster.Run(queue, CommandType.Release, Bodies.Release([tokens[^1]]));
+                cluster.Run(queue, CommandType.Nack, Bodies.Nack([tokens[2]], delayMs: 100));
+            }
+
+            cluster.Advance(1_000);
+            if (tokens.Count > 0)
+                cluster.Run(queue, CommandType.Ack, Bodies.Ack([.. tokens.Take(2)]));
+            cluster.Settle(60_000);
+        }
+
+        DeleteQueue(queue);
     }
 }

@@ -49,6 +49,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.ShareResults();
         workload.TakeTurns();
         workload.PrefetchInGroups();
+        workload.UseOrderedBatches();
         workload.ExhaustCapacity();
         workload.ExhaustQuotas();
         workload.UseAccessTokens();

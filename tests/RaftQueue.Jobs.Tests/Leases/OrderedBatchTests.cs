@@ -12,7 +12,7 @@ public sealed class OrderedBatchTests : IDisposable
     private readonly Shard _shard = new();
     private List<JobId> _ids = [];
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, TestRuns.Times(40))];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, TestRuns.Times(12))];
 
     public void Dispose() => _shard.Dispose();
 

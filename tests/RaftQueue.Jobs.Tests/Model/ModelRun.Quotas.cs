@@ -51,7 +51,9 @@ public sealed partial class ModelRun
         Flush();
         _now += choices.Of(0, 59_000, 60_000);
         RemoveHistoryCommand command =
-            new HistoryPlan(_local.Store, [_local.Store], _now, []).Command is { } planned && choices.OneIn(2)
+            new HistoryPlan(_local.Store, HistoryPlan.QuotaExcesses(_local.Store, [_local.Store], _now), _now, []).Command
+                is { } planned
+            && choices.OneIn(2)
                 ? planned
                 : new([.. _ids.Values.TakeLast(50).Select(id => (id.Slot, id.Sequence))]);
         Add(CommandType.RemoveHistory, command.Encode(), () => _model.RemoveHistory(command));

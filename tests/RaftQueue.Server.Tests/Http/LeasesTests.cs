@@ -169,6 +169,22 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    public async Task AnOrderedBatchHasConsecutiveJobsOfAGroup()
+    {
+        await EnqueueAsync("ordered", """{"jobs":[{"group":"g","payload":1},{"group":"g","payload":2},{"group":"g"}]}""");
+        Reply leased = await LeaseAsync("""{"queues":["ordered"],"maxJobs":2,"orderedBatchTypes":["*"]}""");
+        Assert.Equal([1, 2], leased.Json["jobs"]!.AsArray().Select(job => (int)job!["payload"]!));
+        Assert.True((bool)leased.Json["jobs"]![1]!["lease"]!["blocksOthers"]!);
+    }
+
+    [Theory]
+    [InlineData("""{"queues":["q"],"orderedBatchTypes":["*"],"pullAheadMs":1}""")]
+    [InlineData("""{"queues":["q"],"orderedBatchTypes":"*"}""")]
+    [InlineData("""{"queues":["q"],"orderedBatchTypes":[1]}""")]
+    public async Task AnInvalidOrderedBatchIsRejected(string body) =>
+        Assert.Equal("invalid_request", (await node.Http.PostAsync("/v1/leases", body)).Code);
+
+    [Fact]
     public async Task PullAheadLeasesScheduledJobs()
     {
         await EnqueueAsync("ahead", """{"delayMs":60000}""");

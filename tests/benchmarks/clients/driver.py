@@ -9,6 +9,7 @@ import statistics
 import sys
 import time
 from collections import defaultdict
+from dataclasses import replace
 from pathlib import Path
 
 from contenders import Contender, Nodes, RabbitMq, Redis, clients, peers
@@ -107,6 +108,8 @@ def measure(row, columns, measurements, options):
         if column not in (OURS, EARLIER, *row.peers):
             continue
         load = row.load.for_peer() if column in BOTH else row.load
+        if column == EARLIER:
+            load = replace(load, batch=0)
         measurement = measurements.setdefault((load, column, setup), Measurement(load, contenders[load.client]))
         if not measurement.figures or column in row.targets(options.earlier, PLAIN):
             measurement.figures.clear()

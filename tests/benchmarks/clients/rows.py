@@ -25,6 +25,7 @@ class Load:
     has_timeout: bool = False
     groups: int = 0
     limit: int = 0
+    batch: int = 0  # The size of an ordered batch. The peer and an earlier commit handle one job at a time instead.
     is_cloud: bool = False
 
     @property
@@ -43,6 +44,7 @@ class Load:
             self.has_timeout and "jobs with a timeout",
             self.groups and ("ordered by one group" if self.groups == 1 else f"{self.groups:,} groups"),
             self.limit and ("ordered by a limit of 1" if self.limit == 1 else f"limit of {self.limit}"),
+            self.batch and f"batches of {self.batch}",
             self.handler_ms and f"handlers of {self.handler_ms} ms",
             self.jobs_per_second and f"{self.jobs_per_second} jobs/s",
             self.payload_bytes and f"{self.payload_bytes // 1000} KB",
@@ -53,12 +55,12 @@ class Load:
     @property
     def arguments(self):
         """The optional fields of the command for the contender's program."""
-        names = "concurrency", "workers", "handler_ms", "payload_bytes", "jobs_per_second", "limit"
+        names = "concurrency", "workers", "handler_ms", "payload_bytes", "jobs_per_second", "limit", "batch"
         return {name: value for name in names if (value := getattr(self, name))}
 
     def for_peer(self):
         """Plain jobs replace timeouts and groups, and a limit of 1 replaces a single group."""
-        return replace(self, has_timeout=False, groups=0, limit=1 if self.groups == 1 else self.limit)
+        return replace(self, has_timeout=False, batch=0, groups=0, limit=1 if self.groups == 1 else self.limit)
 
 
 @dataclass(frozen=True)
@@ -91,6 +93,7 @@ ROWS = [
     Row(Load(TYPESCRIPT, "drain", 10, limit=10, is_cloud=True), peer_target=1.3),
     Row(Load(TYPESCRIPT, "drain", 10, limit=1), baseline_target=1.5),
     Row(Load(TYPESCRIPT, "drain", 10, groups=1), baseline_target=1.5),
+    *(Row(Load(TYPESCRIPT, "drain", size, groups=1, batch=size), peer_target=1.5) for size in (10, 100)),
     Row(Load(TYPESCRIPT, "enqueue"), BOTH),
     Row(Load(TYPESCRIPT, "latency", 10), BOTH),
     Row(Load(TYPESCRIPT, "latency", 10, is_cloud=True), baseline_target=0.8),

@@ -169,7 +169,9 @@ class Worker:
             _refuse_task(function)
             if self._loop is not None:
                 raise RuntimeError("A batch handler must be registered before the worker runs.")
-            stoppable: BatchFunction = allow_stopping(function) if ordered else function
+            stoppable: BatchFunction = function
+            if ordered:
+                stoppable = allow_stopping(function)
             wrapped = wrap_batch_function(isolate_permanent_errors(stoppable, ordered=ordered), self._middleware)
             batches = BatchHandler(wrapped, max_size, seconds(max_wait))
             self._register(queues, job_type, batches.handle)

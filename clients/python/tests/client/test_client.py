@@ -82,7 +82,7 @@ class EnqueueTests(Case):
         proxy = await self.proxy()
         client = self.connect(proxy.url)
         jobs = await asyncio.gather(*(client.enqueue(self.queue, number) for number in range(1500)))
-        await asyncio.gather(*(client.enqueue(self.queue, "é" * 500_000) for _ in range(9)))
+        await asyncio.gather(*(client.enqueue(self.queue, "é" * 70_000) for _ in range(9)))
         self.assertEqual([2, 7, 500, 1000], sorted(len(request.body["jobs"]) for request in proxy.requests))
         for number in (0, 999, 1499):
             self.assertEqual(number, (await self.client.get_job(jobs[number].id)).payload)

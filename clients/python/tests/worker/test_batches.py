@@ -29,6 +29,14 @@ class BatchTests(Case):
         self.assertEqual(list(range(120)), sorted(payload for payloads, _ in calls for payload in payloads))
         self.assertLess(max(threads for _, threads in calls), before + 10)
 
+    async def test_an_ordered_handler_returns_too_few_entries_only_after_an_error(self):
+        ids = await self.enqueue_all([1, 2], max_attempts=1)
+        worker = raftqueue.Worker(self.queue)
+        worker.batch_handler(max_size=2, ordered=True)(lambda jobs: ["summary"])
+        self.run_worker(worker)
+        for job_id in ids:
+            await self.death(job_id)
+
     async def test_the_last_retry_of_a_job_runs_alone(self):
         def handle(jobs):
             if any(job.payload == "bad" for job in jobs):

@@ -52,10 +52,11 @@ export class BatchHandler<Entry = any, Jobs = any> {
     // Outcomes are matched by position, so the function must not reorder the jobs.
     const outcomes: unknown = await this.#handle.call(undefined, Object.freeze([...jobs]));
     if (outcomes === undefined) return jobs.map(() => undefined);
-    const entries = Array.isArray(outcomes) ? await Promise.allSettled(outcomes) : undefined;
-    // The first pass unwraps the entries of the call above, and the second those that the function returned.
-    if (entries && (entries.length === jobs.length || (this.ordered && entries.length > 0 && entries.length < jobs.length)))
-      return entries.map(unwrap).map(unwrap);
+    // The first pass unwraps the entries of this call, and the second those that the function returned.
+    const entries = Array.isArray(outcomes) ? (await Promise.allSettled(outcomes)).map(unwrap).map(unwrap) : [];
+    const last = jobs[entries.length - 1] as BatchJob | undefined;
+    const hasStopped = this.ordered && last && (isError(entries.at(-1)) || last[IS_SNOOZED]());
+    if (entries.length === jobs.length || hasStopped) return entries;
     const actual = Array.isArray(outcomes) ? `an array of length ${outcomes.length}` : "another value";
     throw new TypeError(`A batch handler must return nothing or an array of length ${jobs.length}, but returned ${actual}.`);
   };

@@ -141,6 +141,11 @@ describe("a batch handler", { concurrency: true }, () => {
     });
   }
 
+  test("fails all jobs if it is ordered and returns too few entries without an error", async (t) => {
+    const run = await runBatches(t, jobs(2, { maxAttempts: 1 }), () => [1], { maxSize: 2, ordered: true });
+    for (const id of run.ids) await assert.rejects(client.waitForResult(id), /array of length 2/);
+  });
+
   test("does not get a job that was cancelled or lost its lease while it waited", async (t) => {
     const specs = [{}, { timeoutMs: 200, maxAttempts: 1 }, {}];
     const options = { leaseMs: 1_500, gracePeriodMs: Infinity };

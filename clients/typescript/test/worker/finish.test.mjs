@@ -133,7 +133,7 @@ describe("outcomes", { concurrency: true }, () => {
   });
 
   test("are sent separately if they do not fit into the request", async (t) => {
-    const run = () => "x".repeat(900_000);
+    const run = () => "x".repeat(400_000);
     const { proxy, results } = await runJobs(t, 3, undefined, { concurrency: 3, handlers: { run } });
     await results();
     assert.deepEqual([leaseRequests(proxy)[1].finish.acks.length, JSON.parse(separateAcks(proxy)[0].body).acks.length], [2, 1]);

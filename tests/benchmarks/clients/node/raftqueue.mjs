@@ -1,5 +1,5 @@
 // Usage: node raftqueue.mjs URL
-import { RaftQueue } from "raftqueue";
+import { batchHandler, RaftQueue } from "raftqueue";
 import { serve } from "./workloads.mjs";
 
 // Each worker has its own client, so that workers share no requests.
@@ -8,9 +8,12 @@ const clientOf = (index) => (clients[index] ??= new RaftQueue({ servers: [proces
 
 await serve({
   enqueue: (queue, payload) => clientOf(0).enqueue(queue, { type: "bench", payload }),
-  work(queue, concurrency, handle, index = 0) {
+  work(queue, concurrency, handle, index = 0, batch = 0) {
     const stop = new AbortController();
-    const handlers = { bench: async (job) => handle(job.payload) };
+    const handleAll = async (jobs) => jobs.forEach((job) => handle(job.payload));
+    const handlers = {
+      bench: batch ? batchHandler(handleAll, { maxSize: batch, ordered: true }) : async (job) => handle(job.payload),
+    };
     const working = clientOf(index).work({ queues: [queue], concurrency, handlers, signal: stop.signal, handleSignals: false });
     return async () => {
       stop.abort();

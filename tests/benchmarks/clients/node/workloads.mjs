@@ -39,7 +39,7 @@ function ownCpuSeconds() {
   return (user + system) / 1e6;
 }
 
-async function drain(system, { queue, count, concurrency, limit, workers = 1, handler_ms: handlerMs }) {
+async function drain(system, { queue, count, concurrency, batch, limit, workers = 1, handler_ms: handlerMs }) {
   await system.fill?.(queue, count, limit);
   const [seen, cpuBefore] = [new Set(), ownCpuSeconds()];
   let startedAt, stops;
@@ -52,7 +52,7 @@ async function drain(system, { queue, count, concurrency, limit, workers = 1, ha
       startedAt ??= performance.now();
       return handlerMs ? sleep(handlerMs, number).then(end) : end(number);
     };
-    stops = Array.from({ length: workers }, (_, index) => system.work(queue, concurrency, handle, index));
+    stops = Array.from({ length: workers }, (_, index) => system.work(queue, concurrency, handle, index, batch));
   });
   const confirmedAt = Math.max(...(await Promise.all(stops.map((stop) => stop(count)))));
   return { seconds: (confirmedAt - startedAt) / 1000, cpuSeconds: ownCpuSeconds() - cpuBefore };

@@ -27,11 +27,11 @@ def wrap_handler(handler: Callable[[RunningJob], Any], middleware: Sequence[Midd
 
 
 def allow_stopping(function: BatchFunction) -> BatchFunction:
-    """Lets an ordered batch handler return fewer entries than it has received jobs."""
+    """Lets an ordered batch handler end its list at the first job that does not succeed."""
 
     def begin(jobs: Sequence[RunningJob]) -> _Begun:
         def end(ending: Ending) -> Ending:
-            if isinstance(entries := ending[0], list) and entries:
+            if isinstance(entries := ending[0], list) and entries and not is_success(entries[-1]):
                 ending = [*entries, *[UNHANDLED] * (len(jobs) - len(entries))], None
             for job, entry in zip(jobs, batch_entries(ending, len(jobs)), strict=True):
                 job._is_reported_success = job._sequence is not None and is_success(entry)

@@ -130,6 +130,7 @@ suite partition-mutants -       jepsen-style-tests/mutants/partition.sh soak
 suite release-full      -       $integration/release/full.sh            soak
 suite dockerfile        -       $faults/compose/dockerfile.sh           soak
 
+suite partition-limit     program "$faults/partition/run.sh --limit"             soak
 suite partition-5         program "$faults/partition/run.sh --nodes 5 --plain"   soak
 suite partition-compose   program "$faults/partition/run.sh --compose"           soak
 suite partition-compose-5 program "$faults/partition/run.sh --compose --nodes 5" soak

@@ -25,7 +25,8 @@ internal sealed class LimitedWorkers(Cluster cluster) : IDisposable
     private Task[] _workers = [];
     private volatile bool _isStopping;
 
-    public int RunsAtTheLimit => _runs.Count(run => RunningAt(run.FromMs) == Permits);
+    public (string What, int Count)[] Evidence =>
+        [("jobs that took the last permit of a cluster-wide limit", _runs.Count(run => RunningAt(run.FromMs) == Permits))];
 
     public void Start()
     {

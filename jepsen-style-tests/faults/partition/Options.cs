@@ -25,6 +25,9 @@ internal sealed class Options(ParseResult result)
     /// <summary>Whether processes connect to each other without TLS, as the Compose cluster always does.</summary>
     public bool IsPlain { get; } = result.GetValue<bool>("--plain");
 
+    /// <summary>Whether further workers compete for a cluster-wide limit.</summary>
+    public bool HasLimit { get; } = result.GetValue<bool>("--limit");
+
     public IReadOnlyList<FaultKind> Faults =>
         result.GetValue<string>("--faults") is { } names
             ? [.. names.Split(',').Select(KindOf).Distinct()]
@@ -65,7 +68,8 @@ internal sealed class Options(ParseResult result)
     /// <summary>Returns the command that replays these faults.</summary>
     public string CommandFor(Schedule schedule) =>
         $"jepsen-style-tests/faults/partition/run.sh{(Compose.Length > 0 ? " --compose" : "")} --nodes {Nodes} "
-        + $"--shards {Shards}{(IsPlain ? " --plain" : "")} --seed {Seed} --schedule \"{schedule}\"";
+        + $"--shards {Shards}{(IsPlain ? " --plain" : "")}{(HasLimit ? " --limit" : "")} "
+        + $"--seed {Seed} --schedule \"{schedule}\"";
 
     /// <summary>Parses the command line.</summary>
     /// <exception cref="FormatException">The arguments are invalid.</exception>
@@ -77,6 +81,7 @@ internal sealed class Options(ParseResult result)
             new Option<int?>("--nodes").AcceptOnlyFromAmong("3", "5"),
             new Option<int?>("--shards").AcceptOnlyFromAmong("1", "4"),
             new Option<bool>("--plain"),
+            new Option<bool>("--limit"),
             new Option<string>("--faults"),
             new Option<int?>("--seed"),
             new Option<string>("--schedule"),

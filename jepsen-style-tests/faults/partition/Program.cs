@@ -86,10 +86,11 @@ IReadOnlyList<(string What, int Count)> Run(Schedule faults, Verdict into)
     // For each node, start one client that uses only that node and one that alternates between all nodes.
     IEnumerable<IReadOnlyList<ClusterNode>> clients = cluster.All.SelectMany(node => new[] { cluster.All, [node] });
     using var run = new HistoryRun(cluster, into, options.Directory, "partition", options.Seed, clients, flowClients: 3);
-    using var limited = new LimitedWorkers(cluster);
-    limited.Start();
+    run.ReplaysLog = !options.HasLimit; // The reference model does not lend permits between shards.
+    using LimitedWorkers? limited = options.HasLimit ? new LimitedWorkers(cluster) : null;
+    limited?.Start();
     IReadOnlyList<InjectedFault> injected = new FaultRunner(cluster, network, run.Calls).Run(faults);
-    limited.Finish(into);
+    limited?.Finish(into);
     (History history, IReadOnlyList<(string Property, string? Finding)> findings) = run.End();
     foreach ((string property, string? finding) in findings)
         into.Check(finding ?? property, finding is null);
@@ -112,6 +113,6 @@ IReadOnlyList<(string What, int Count)> Run(Schedule faults, Verdict into)
     [
         .. Evidence.Of(history).Where(one => one.What[..3] != "P11" && (hasLog || one.What[..3] != "P10")),
         .. FlowEvidence.Of(run.Flows!, options.Shards),
-        ("jobs that took the last permit of a cluster-wide limit", limited.RunsAtTheLimit),
+        .. limited?.Evidence ?? [],
     ];
 }

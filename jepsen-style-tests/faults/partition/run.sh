@@ -6,9 +6,10 @@
 #
 #   jepsen-style-tests/faults/partition/run.sh [--seconds 60] [--nodes 3|5] [--faults cut,one-way,bridge,ring,kill,pause]
 #                                              [--seed N] [--schedule FAULTS] [--shrink 10] [--compose] [--report FILE]
-#                                              [--shards 4|1] [--plain]
+#                                              [--shards 4|1] [--plain] [--limit]
 #
 # The nodes connect to each other with TLS, unless --plain or --compose is given.
+# --limit adds workers that compete for a cluster-wide limit. The history is then checked without replaying the log.
 #
 # FsCheck generates the faults from the seed. After a failure, the suite retries with fewer faults for up to --shrink minutes and
 # prints the shortest failing schedule as a command. --schedule injects exactly the given faults, once:

@@ -110,6 +110,8 @@ internal sealed partial class ObservedNode(int shards, ulong seed) : IDisposable
             foreach (JsonNode? job in jobs)
             {
                 _tokens[_names[Name(job!)]] = (string)job!["lease"]!["token"]!;
+                // This hint describes the moment of one response, and borrowing spreads the same jobs over several.
+                job["lease"]!.AsObject().Remove("blocksOthers");
                 leased.Add(Describe(job));
             }
         }

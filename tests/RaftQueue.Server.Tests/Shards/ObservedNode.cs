@@ -154,6 +154,13 @@ internal sealed partial class ObservedNode(int shards, ulong seed) : IDisposable
             Shorten(dependency);
         }
 
+        // Limits that hold equally many jobs are ordered by a hash, whose seed differs between shards.
+        if (copy["heldBy"] is JsonArray limits)
+        {
+            IEnumerable<IGrouping<long, string>> ties = limits.GroupBy(row => (long)row!["jobs"]!, row => row!.ToJsonString());
+            copy["heldBy"] = string.Join(',', ties.SelectMany(tie => tie.Order(StringComparer.Ordinal)));
+        }
+
         Shorten(copy);
         return Word()
             .Replace(copy.ToJsonString(), word =>

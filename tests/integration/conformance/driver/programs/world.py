@@ -46,6 +46,7 @@ class World:
 
     def switch_until_restart(self, command):
         """Replaces the worker with another program, whose stopped jobs the trial's own program resumes."""
+        until("the worker has started, and so handles signals", self._proxy.long_poll)
         own, self._trial.command = self._trial.command, command
         self._restart_worker()
         self._trial.command = own

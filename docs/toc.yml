@@ -210,3 +210,5 @@
         - href: decisions/0048-overload.md
         - href: decisions/0049-ordered-batches.md
         - href: decisions/0050-shards-apply-in-parallel.md
+        - href: decisions/0051-messages-to-a-job.md
+        - href: decisions/0052-trees.md

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Injects random faults into whole clusters in virtual time. Always runs the seeds that once failed, seeds 1 to 50, and 50 runs
-# that FsCheck generates, and per minute, four clusters whose disks and links stay slow and eight cases of bounded waiting.
-# Then runs new seeds until the time budget is spent.
+# that FsCheck generates, and per minute, four clusters whose disks and links stay slow, and eight cases each of bounded
+# waiting and of messages to jobs. Then runs new seeds until the time budget is spent.
 # Prints each failure with the command that replays it.
 # Usage: run.sh [MINUTES], by default 10. Ends with "N passed, N failed".
 set -uo pipefail
@@ -21,7 +21,7 @@ first="$(find ../../src . ../Checkers ../../tests/RaftQueue.TestKit -name '*.cs'
 limit=$((minutes + 30))
 timeout --foreground "${limit}m" dotnet bin/Release/net10.0/RaftQueue.Simulation.dll \
   --corpus seeds.txt --fixed 50 --property 50 --slow "$((4 * minutes))" --waiting "$((8 * minutes))" \
-  --replay "$((16#$first))" --minutes "$minutes" --first "$((16#$first))"
+  --messages "$((8 * minutes))" --replay "$((16#$first))" --minutes "$minutes" --first "$((16#$first))"
 code=$?
 [ "$code" -ne 124 ] || abort "the simulation did not finish within $limit minutes"
 exit "$code"

@@ -15,6 +15,6 @@ previous="$(tests/scripts/previous-release.sh program)" || abort "the previous r
 publish "$scratch/bin"
 RAFTQUEUE_BUILT="" check "the previous release's clients work with this release's nodes" conforms "$previous" "$scratch/bin"
 check "this release's clients work with the previous release's nodes" conforms . "$previous/out/program"
-options=(--begun-by "$previous" --scenario generated_programs --programs 24)
+options=(--begun-by "$previous" --scenario generated_programs --programs 24 --scenario earlier_worker_leaves_a_receiving_job)
 check "this release's workers resume the jobs that the previous release's workers began" conforms . "$scratch/bin"
 finish

@@ -257,6 +257,9 @@ public enum Mutant
     /// <summary>The unfinished jobs of an ordered batch return to their group in reverse order.</summary>
     SequenceReturnsReversed,
 
+    /// <summary>A job waits for a message that arrived after its worker had looked for it: a lost wake-up.</summary>
+    ReleaseMissesEarlierMessage,
+
     /// <summary>When a job of a group is leased, the group's next job takes its place instead of going to the back.</summary>
     GroupKeepsItsTurn,
 

@@ -14,6 +14,8 @@ public sealed class NodeServices(Node node) : IDisposable
 
     public JobLogService Logs { get; } = new(node);
 
+    public MessageService Messages => new(node, Lists);
+
     public LeaseService Leases { get; } = new(node);
 
     public LeaseSearch LeaseSearch { get; } = new(node);

@@ -39,12 +39,14 @@ public sealed class OperationService(Node node)
     /// <summary>Returns the shards that a bulk change affects. The caller must be allowed to use all its queues.</summary>
     internal IReadOnlyList<ShardId> ShardsOf(Caller caller, BulkChange change)
     {
-        caller.RequireQueue(change.Queue);
+        // The queues of a tree are not known in advance, so the state machine checks each job.
+        if (change.Tree is null || change.Queue.Length > 0)
+            caller.RequireQueue(change.Queue);
         if (change.To.Length > 0)
             caller.RequireQueue(change.To);
         if (change.SearchesPayloads)
             caller.RequirePayloadSearch();
-        return node.ShardsOf(change.Queue);
+        return change.Tree is { } root ? [root.Shard] : node.ShardsOf(change.Queue);
     }
 
     /// <summary>A denial is returned as an outcome, because other shards may have started their parts.</summary>
@@ -56,7 +58,8 @@ public sealed class OperationService(Node node)
     )
     {
         ReadOnlyMemory<byte> body = change.To.Length == 0 ? change.Body : node.WithRemoteUsage(shard, change.Body, change.To);
-        return node.SubmitAsync(shard, CommandType.Bulk, caller.AddTo(body).Span, aborted);
+        CommandType type = change.Tree is null ? CommandType.Bulk : CommandType.CancelTree;
+        return node.SubmitAsync(shard, type, caller.AddTo(body).Span, aborted);
     }
 
     private async Task<ShardOutcomes> BeginAsync(Caller caller, CommandType type, byte[] queue, IdempotencyKey? key)

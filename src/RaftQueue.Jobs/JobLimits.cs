@@ -147,4 +147,12 @@ public static class JobLimits
 
     /// <summary>The part of the audit log that clients without a valid token can occupy.</summary>
     public const int MaxAuditEntriesWithoutToken = 1_000;
+
+    /// <summary>The maximum number of messages that one job holds.</summary>
+    public const int MaxMessages = 1_000;
+
+    /// <summary>The maximum total size of the payloads of one job's messages.</summary>
+    public const int MaxMailboxBytes = 4 << 20;
+
+    public const int MaxMessageNameBytes = 256;
 }

@@ -61,6 +61,11 @@ internal sealed class LocalRun : IRunOwner
 
     public long ClusterTimeMs => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
+    public List<ListedMessage> Messages { get; } = [];
+
+    public Task<IReadOnlyList<ListedMessage>> ReadMessagesAsync(string name, int from) =>
+        Task.FromResult<IReadOnlyList<ListedMessage>>(Messages.FindAll(message => message.Name == name && message.Index >= from));
+
     public void Cancel()
     {
         RunningJob.RequestCancel();

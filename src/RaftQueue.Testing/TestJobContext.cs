@@ -77,6 +77,13 @@ public sealed class TestJobContext : JobContext
     /// <summary>Returns a job with this context, for a batch handler. Each job of a batch needs its own context.</summary>
     public BatchJob<TJob> ToBatchJob<TJob>(TJob payload) => new(RoundTrip(payload), this, CancellationToken);
 
+    /// <summary>Gives the job a message for <see cref="JobContext.ReceiveAsync"/>, which otherwise times out at once.</summary>
+    public void AddMessage<T>(string name, T payload)
+    {
+        int index = _run.Messages.Count(message => message.Name == name);
+        _run.Messages.Add(new ListedMessage(name, index, JsonText.From(payload, GetTypeInfo<T>()), DateTimeOffset.UtcNow));
+    }
+
     /// <summary>Cancels the job: <see cref="CancellationToken"/> is signaled, and steps and cursors throw.</summary>
     public void Cancel() => _run.Cancel();
 

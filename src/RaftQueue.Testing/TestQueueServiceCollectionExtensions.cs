@@ -43,6 +43,10 @@ public static class TestQueueServiceCollectionExtensions
         services.AddKeyedSingleton<IRaftQueueClient>(KeyedService.AnyKey, (provider, key) =>
             provider.GetRequiredKeyedService<RaftQueueClient>(key)
         );
+        services.TryAddSingleton<IJobMessageSender>(provider => provider.GetRequiredService<RaftQueueClient>());
+        services.AddKeyedSingleton<IJobMessageSender>(KeyedService.AnyKey, (provider, key) =>
+            provider.GetRequiredKeyedService<RaftQueueClient>(key)
+        );
         return services;
     }
 

@@ -191,6 +191,11 @@ public sealed class HostileTests
             (CommandType.Release, ItemBodies.Of(CommandType.Release, [item])),
             (CommandType.FollowUps, ItemBodies.FollowUps(item.FollowUps)),
             (CommandType.Complete, ItemBodies.Complete(id, "1")),
+            (CommandType.SendMessage, MessageAndTreeBodies.Send(id, "1", "key", "q", "k")),
+            (CommandType.Release, MessageAndTreeBodies.AwaitMessage(item.Token, 0)),
+            (CommandType.Reschedule, MessageAndTreeBodies.RescheduleAfter(item.Token, 1)),
+            (CommandType.CancelTree, MessageAndTreeBodies.CancelTree(id)),
+            (CommandType.CancelEvents, MessageAndTreeBodies.CancelEvents(id)),
         ];
     }
 

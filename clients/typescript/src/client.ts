@@ -19,10 +19,10 @@ import type {
   Operation,
   WaitOptions,
   WatchOptions,
-  WriteOptions,
-} from "./types/client.js";
+  WriteOptions, SendOptions } from "./types/client.js";
 import type { JobId, ResultOf } from "./types/definitions.js";
 import type { AnyJobs, Completion, Dependency, EnqueuedJob, Job, JobLogs, NewJob } from "./types/jobs.js";
+import type { Recipient, SentMessage } from "./types/messages.js";
 import type { Middleware } from "./types/middleware.js";
 import type { Limit, LimitSettings, Queue, QueueChanges, QueueSettings } from "./types/queues.js";
 import type { NewSchedule, Schedule } from "./types/schedules.js";
@@ -132,6 +132,19 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   }
 
   /**
+   * Preview. Stores a message for a job's handler to `receive`, now or later. The call does not wait for the handler.
+   *
+   * @throws `RequestFailedError` with the code `job_not_found`, `wrong_state` if the job has succeeded or was cancelled, or
+   * `payload_too_large` if it would hold more than 1,000 messages or 4 MiB.
+   */
+  async send<Payload>(to: Recipient, name: string, payload?: Payload, options: SendOptions = {}): Promise<SentMessage> {
+    const [path, uniqueKey] = typeof to === "string" ? [jobPath(to)] : [queuePath(to.queue), to.uniqueKey];
+    const body = JSON.stringify({ name, payload: copyValue(payload, "payload"), key: options.key, uniqueKey });
+    const { job, index, duplicate = false } = await this.#post<SentMessage>(`${path}/messages`, options, body);
+    return { job, index, duplicate };
+  }
+
+  /**
    * Discards a job's finished steps, cursors and waits, so that its next run starts over, and returns the job.
    *
    * @throws `RequestFailedError` with the code `job_not_found`, or `wrong_state` if the job is running.
@@ -150,6 +163,16 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   async cancelJob(id: string, { force, signal }: CallOptions & { force?: boolean } = {}): Promise<Job | undefined> {
     const job = await this.#find<Job>({ method: "DELETE", path: jobPath(id) + (force ? "?force=true" : ""), signal });
     return job && decodePayload(job);
+  }
+
+  /**
+   * Starts to cancel a job, the children of its waits at any depth, and their events, and returns the id of that operation. Once
+   * `waitForOperation` has returned, none of those jobs starts. Follow-up jobs and shared events are not affected.
+   *
+   * @throws `RequestFailedError` with the code `job_not_found`.
+   */
+  async cancelTree(id: string, options: WriteOptions = {}): Promise<{ operation: string }> {
+    return this.#post("v1/jobs/bulk", options, JSON.stringify({ action: "cancel", filter: { tree: id } }));
   }
 
   /** Returns a job's log, or `undefined` if the job does not exist. */

@@ -4,6 +4,7 @@ export { batchHandler, type BatchHandler } from "./worker/batch.js";
 export type * from "./types/client.js";
 export type * from "./types/definitions.js";
 export type * from "./types/jobs.js";
+export type * from "./types/messages.js";
 export type * from "./types/middleware.js";
 export type * from "./types/queues.js";
 export type * from "./types/schedules.js";

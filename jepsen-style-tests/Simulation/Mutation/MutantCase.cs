@@ -4,7 +4,7 @@ namespace RaftQueue.Simulation;
 
 /// <summary>A mutant (a deliberate bug) and the runs that should catch it.</summary>
 /// <param name="Expected">
-/// The violation that counts as catching the mutant: the id of a checked property (P1 to P22), or part of the text of a server
+/// The violation that counts as catching the mutant: the id of a checked property (P1 to P23), or part of the text of a server
 /// invariant. Null accepts any property or invariant.
 /// </param>
 /// <param name="Seeds">The number of seeds to try, starting at 1.</param>
@@ -16,6 +16,9 @@ namespace RaftQueue.Simulation;
 /// </param>
 internal sealed record MutantCase(Mutant Mutation, string? Expected, int Seeds, Func<ulong, RunCase> Shape, int TryFirst = 1)
 {
+    /// <summary>A run with its own workload and faults that replaces the ordinary one, of which it uses only the seed.</summary>
+    public Func<ulong, RunVerdict>? Scenario { get; init; }
+
     public IEnumerable<RunCase> Runs =>
         Enumerable.Range(1, Seeds).Prepend(TryFirst).Distinct().Select(seed => Shape((ulong)seed));
 

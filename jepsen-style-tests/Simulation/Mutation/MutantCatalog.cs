@@ -119,6 +119,7 @@ internal static class MutantCatalog
         new(Mutant.OvertakenResumeStateWins, "P20", 20, WithLongJobs(Often(3, 2_000, Die))),
         new(Mutant.RetriedExternalJobIsLeased, "P21", 20, WithLongJobs(Operating(Often(3, 2_000, Die)))),
         new(Mutant.WaitUsesAnAttempt, "P22", 20, WithLongJobs(Often(3, 2_000, Die))),
+        new(Mutant.ReleaseMissesEarlierMessage, "P23", 5, RunCase.Draw) { Scenario = MessageRun.Check },
         .. MutantPages.Caught,
         new(Mutant.UpgradeIgnoresDisconnectedMembers, "P18", 5, Upgrading(OldNodeIsDownDuringUpgrade)),
         new(Mutant.ShardsDoNotFollowUpgrade, "P18", 5, Shards(Upgrading(UpgradeIsInterrupted))),

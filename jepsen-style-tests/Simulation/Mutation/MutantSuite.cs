@@ -56,7 +56,7 @@ internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers)
         List<string> others = [];
         foreach ((int i, RunCase run) in mutantCase.Runs.Index())
         {
-            RunVerdict verdict = RunWith(mutantCase.Mutation, run);
+            RunVerdict verdict = RunWith(mutantCase.Mutation, run, mutantCase.Scenario);
             if (mutantCase.FindExpected(verdict.Findings) is not { } finding)
             {
                 if (verdict.Failed)
@@ -65,8 +65,10 @@ internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers)
             }
 
             string text = run.ToText();
-            RunVerdict control = _controls.GetOrAdd(text, _ => RunWith(Mutant.None, run));
-            File.WriteAllText(CaseCommands.PathOf($"mutant-{mutantCase.Mutation}.json"), text);
+            RunVerdict control = mutantCase.Scenario?.Invoke(run.Seed)
+                ?? _controls.GetOrAdd(text, _ => RunWith(Mutant.None, run));
+            if (mutantCase.Scenario is null)
+                File.WriteAllText(CaseCommands.PathOf($"mutant-{mutantCase.Mutation}.json"), text);
             if (control.Failed)
                 CaseCommands.Report(run, control, CaseCommands.PathOf($"alarm-{mutantCase.Mutation}.json"));
             string? alarm = control.Failed ? control.Headline : null;
@@ -88,12 +90,12 @@ internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers)
         );
     }
 
-    public static RunVerdict RunWith(Mutant mutant, RunCase run)
+    public static RunVerdict RunWith(Mutant mutant, RunCase run, Func<ulong, RunVerdict>? scenario = null)
     {
         Mutants.Active = mutant;
         try
         {
-            return RunVerdict.Of(run);
+            return scenario?.Invoke(run.Seed) ?? RunVerdict.Of(run);
         }
         finally
         {

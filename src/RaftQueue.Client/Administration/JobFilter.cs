@@ -66,6 +66,17 @@ public sealed record JobFilter
         init => field = Criterion(value);
     }
 
+    /// <summary>
+    /// Matches the job with this id, the children of its waits at any depth, and the events that they created. Only listings and
+    /// <see cref="BulkAction.Cancel"/> support it. Once such a cancel is done, none of those jobs starts.
+    /// </summary>
+    [DisallowNull]
+    public string? Tree
+    {
+        get;
+        init => field = Criterion(value);
+    }
+
     /// <summary>Matches jobs that this worker has leased now or leased last.</summary>
     [DisallowNull]
     public string? Worker

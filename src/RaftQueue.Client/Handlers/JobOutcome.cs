@@ -84,6 +84,9 @@ public abstract record JobOutcome
         /// <summary>What the job waits for before it runs again, if anything.</summary>
         public JobWait? Wait { get; init; }
 
+        /// <inheritdoc cref="Leases.Release.AwaitMessage"/>
+        public AwaitedMessage? AwaitMessage { get; init; }
+
         /// <summary>
         /// The resume state that begins a wait or a sleep. No other request may carry it, because the next run would take the
         /// wait for finished.

@@ -33,6 +33,9 @@ namespace RaftQueue.Client;
 [JsonSerializable(typeof(UnreadLeaseReply))]
 [JsonSerializable(typeof(JobChange))]
 [JsonSerializable(typeof(CompleteRequest))]
+[JsonSerializable(typeof(MessageRequest))]
+[JsonSerializable(typeof(SentMessage))]
+[JsonSerializable(typeof(MessageList))]
 [JsonSerializable(typeof(RetryRequest))]
 [JsonSerializable(typeof(JobLog))]
 [JsonSerializable(typeof(JobEvent))]
@@ -68,6 +71,12 @@ internal sealed partial class ClientJson : JsonSerializerContext
             new JsonSerializerOptions(Default.Options!) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }
         );
 }
+
+internal sealed record MessageRequest(string Name, JsonText? Payload, string? Key, string? UniqueKey);
+
+internal sealed record MessageList(IReadOnlyList<ListedMessage> Messages);
+
+internal sealed record ListedMessage(string Name, int Index, JsonText Payload, DateTimeOffset SentAt, bool PayloadHidden = false);
 
 internal sealed record EnqueueBatchRequest(IReadOnlyList<NewJob> Jobs);
 

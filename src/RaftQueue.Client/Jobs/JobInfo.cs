@@ -141,6 +141,9 @@ public sealed record JobInfo
     /// </summary>
     public string? CompletedBy { get; init; }
 
+    /// <summary>The message for which the job waits until <see cref="RunAt"/>, if any.</summary>
+    public AwaitedMessage? AwaitMessage { get; init; }
+
     /// <summary>
     /// The time at which a waiting external job times out, or null if it has no timeout. Omitted when jobs are listed without
     /// their content.

@@ -16,6 +16,9 @@ internal interface IRunOwner
     /// <inheritdoc cref="JobRun.StoreStateAsync"/>
     Task StoreStateAsync();
 
+    /// <inheritdoc cref="JobRun.ReadMessagesAsync"/>
+    Task<IReadOnlyList<ListedMessage>> ReadMessagesAsync(string name, int from);
+
     /// <inheritdoc cref="JobRun.Report"/>
     void Report(string code, string text);
 

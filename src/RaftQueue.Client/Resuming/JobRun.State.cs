@@ -42,6 +42,18 @@ internal sealed partial class JobRun
             throw rejection;
     }
 
+    /// <summary>Returns the job's messages with a name, from an index on.</summary>
+    public async Task<IReadOnlyList<ListedMessage>> ReadMessagesAsync(string name, int from)
+    {
+        string path = $"{ApiRequest.JobPath(RunningJob.Job.Id)}/messages?name={Uri.EscapeDataString(name)}&from={from}";
+        MessageList list = await _client
+            .Api.SendAsync(new ApiRequest(HttpMethod.Get, path), ClientJson.Default.MessageList, HandlerToken)
+            .ConfigureAwait(false);
+        return list.Messages.Any(message => message.PayloadHidden)
+            ? throw new RaftQueueException("forbidden", "The job's lease has ended.")
+            : list.Messages;
+    }
+
     /// <summary>Stores the changes that no step waits for. The keeper starts this on the pool, and never waits for it.</summary>
     private async Task StoreCursorsAsync()
     {

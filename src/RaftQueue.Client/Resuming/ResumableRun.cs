@@ -64,6 +64,8 @@ internal sealed partial class ResumableRun
 
     public RaftQueueClient Client => _owner.Client;
 
+    public IRunOwner Owner => _owner;
+
     /// <summary>The caller's scope. A change lasts until the asynchronous method that makes it returns.</summary>
     public RunScope Scope
     {

@@ -85,9 +85,14 @@ internal sealed partial class RunWaits
             RunScope scope = run.Enter(call.Key);
             if (scope.Key is not null)
                 throw run.Reject($"The {Keys.Describe(call.Key)} is inside {scope}, which would run twice. Wait after the step.");
-            (string name, bool isSleep) = (Keys.NameOf(call.Key), Keys.KindOf(call.Key) == "sleep");
-            StoredWait? stored = isSleep ? null : run.Document.Waits.GetOrDefault(name);
-            call.HasStarted = isSleep ? run.Document.Sleeps.TryGet(name, out _) : stored?.Count > 0;
+            (string kind, string name) = (Keys.KindOf(call.Key), Keys.NameOf(call.Key));
+            StoredWait? stored = kind == "wait" ? run.Document.Waits.GetOrDefault(name) : null;
+            call.HasStarted = kind switch
+            {
+                "sleep" => run.Document.Sleeps.TryGet(name, out _),
+                "receive" => run.Document.Receives.TryGet(name, out _),
+                _ => stored?.Count > 0,
+            };
             if (run.FollowUpCount < stored?.FollowUps)
             {
                 throw run.Reject(
@@ -131,7 +136,8 @@ internal sealed partial class RunWaits
         run.Reject(
             $"The {Keys.Describe(call.Key)} runs concurrently with {Keys.Describe(otherKey)}. Await each wait by itself, and let "
                 + "JobInterruptedException propagate. Instead of Task.WhenAll, wait for one list of children. Instead of "
-                + "Task.WhenAny, wait for one external job with several possible results. For a time limit, use the "
+                + "Task.WhenAny, wait for one external job with several possible results, or one message name with "
+                + "several payloads. For a time limit, use the "
                 + "step's Timeout option or the event's timeout. Make a branch that may lose a race one step."
         );
 

@@ -98,6 +98,8 @@ internal static class Keys
 
     public static string Sleep(string name) => Of("sleep", name);
 
+    public static string Receive(string name) => Of("receive", name);
+
     public static string KindOf(string key) => key.Split(':', 2)[0];
 
     public static string NameOf(string key) => key.Split(':', 2)[^1];

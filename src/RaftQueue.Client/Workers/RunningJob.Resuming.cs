@@ -228,6 +228,18 @@ public sealed partial class RunningJob
     public Task SleepAsync(string name, TimeSpan duration) => GetOrCreateResumable().Waits.SleepAsync(name, duration);
 
     /// <summary>
+    /// Preview. Returns the job's next unread message with a name, even one that was sent before the job started, or null after
+    /// the timeout. Every later run gets the same outcome. The call waits as <see cref="SleepAsync"/> does, with the same rules.
+    /// </summary>
+    /// <typeparam name="T">The type of the payload. If the payload cannot be read as that, the job fails permanently.</typeparam>
+    /// <param name="name">Identifies the call. It must be unique among the receives of the run.</param>
+    /// <param name="messageName">The name that the sender passes to <see cref="IJobMessageSender.SendAsync"/>.</param>
+    /// <param name="timeout">A finite time from the first call. If it is zero, the call only looks for a message.</param>
+    /// <inheritdoc cref="SleepAsync" path="/exception"/>
+    public Task<JobMessage<T>?> ReceiveAsync<T>(string name, string messageName, TimeSpan timeout) =>
+        GetOrCreateResumable().Waits.ReceiveAsync<T>(name, messageName, timeout);
+
+    /// <summary>
     /// Replaces the job's resume state, for a handler that uses no steps. The state is sent within about a second, and with a
     /// failure or a release.
     /// </summary>

@@ -29,6 +29,7 @@ internal static class ClientRegistry
         }
 
         services.TryAddKeyedSingleton<IRaftQueueClient>(clientName, (provider, _) => Resolve(provider, clientName));
+        services.TryAddKeyedSingleton<IJobMessageSender>(clientName, (provider, _) => Resolve(provider, clientName));
         services.TryAddKeyedSingleton(clientName, (provider, _) => Resolve(provider, clientName).Administration);
         return services.AddKeyedSingleton(clientName, (provider, _) => Create(provider, options(provider)));
     }

@@ -71,4 +71,8 @@ public partial class JobContext
 
     /// <inheritdoc cref="RunningJob.WaitForEventAsync"/>
     public Task<JobDependency> WaitForEventAsync(string name, string id) => _run.WaitForEventAsync(name, id);
+
+    /// <inheritdoc cref="RunningJob.ReceiveAsync"/>
+    public Task<JobMessage<T>?> ReceiveAsync<T>(string name, string messageName, TimeSpan timeout) =>
+        _run.ReceiveAsync<T>(name, messageName, timeout);
 }

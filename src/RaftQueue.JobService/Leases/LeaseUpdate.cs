@@ -48,6 +48,12 @@ public ref struct LeaseUpdate
     /// <summary>For a release, the <see cref="DependencyList"/> of the jobs to wait for. Empty if there are none.</summary>
     public ReadOnlySpan<byte> DependsOn;
 
+    /// <inheritdoc cref="ReleaseItem.AwaitMessage"/>
+    public MessagePosition? AwaitMessage;
+
+    /// <inheritdoc cref="RescheduleItem.FirstUnread"/>
+    public IReadOnlyList<MessagePosition>? FirstUnread;
+
     /// <summary>Writes this update as an item of the given operation's command.</summary>
     internal readonly void Write(LeaseVerb verb, LeaseReference lease, MessagePackWriter writer)
     {
@@ -92,7 +98,8 @@ public ref struct LeaseUpdate
                     Lease = lease,
                     DelayMs = Job.DelayMs,
                     Reason = Error,
-                    Started = Started,
+                    Started = Started || AwaitMessage is not null,
+                    AwaitMessage = AwaitMessage,
                     Resume = Resume,
                     FollowUps = FollowUps,
                     DependsOn = DependsOn,
@@ -114,6 +121,7 @@ public ref struct LeaseUpdate
             Payload = Job.Payload,
             ContentType = Job.ContentType,
             Priority = Job.Priority,
+            FirstUnread = FirstUnread,
             Logs = Logs,
             FollowUps = FollowUps,
         }.Write(writer);

@@ -32,10 +32,14 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
     /// <summary>Whether a follow-up job is enqueued as dead, which requires the <c>admin</c> role.</summary>
     public bool HasDeadJobs => FollowUps is { HasDeadJobs: true };
 
+    /// <summary>Whether an item needs <see cref="VersionGates.MessagesVersion"/>.</summary>
+    public bool UsesMessages { get; private set; }
+
     /// <summary>Adds a token. A malformed token was never issued, so it is reported as a lost lease.</summary>
     public void Add(ReadOnlySpan<byte> token, scoped in LeaseUpdate update)
     {
         ShardId? shard = null;
+        UsesMessages |= update.AwaitMessage is not null || update.FirstUnread is not null;
         int firstDependency = FollowUps?.Dependencies.Count ?? 0;
         if (!update.FollowUps.IsEmpty || !update.DependsOn.IsEmpty)
             (FollowUps ??= new FollowUpTargets()).Add(update.FollowUps, update.DependsOn);

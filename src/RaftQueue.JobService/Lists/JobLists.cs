@@ -48,6 +48,7 @@ public sealed class JobLists(Node node) : IDisposable
         var criteria = new SearchCriteria(query.Filter, caller.Queues)
         {
             HoldsLimit = query.HoldsLimit,
+            Tree = query.Tree,
             OnlyExternal = query.FindsExternalByKey,
         };
         IReadOnlyList<ShardId> shards = ShardsOf(caller, query);
@@ -98,7 +99,7 @@ public sealed class JobLists(Node node) : IDisposable
             caller.Require(Roles.Read, "Listing jobs without a uniqueKey");
         if (filter.SearchesPayloads)
             caller.RequirePayloadSearch();
-        return node.ShardsOf(query.Queue);
+        return node.ShardsOf(query.Tree is null ? query.Queue : []);
     }
 
     /// <summary>

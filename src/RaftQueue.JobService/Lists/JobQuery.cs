@@ -13,4 +13,7 @@ public sealed record JobQuery(byte[] Filter, byte[] Queue, JobParts Parts)
 
     /// <summary>Restricts the query to what <see cref="Roles.Complete"/> allows: the external jobs with one unique key.</summary>
     public bool FindsExternalByKey { get; init; }
+
+    /// <summary>The job to whose tree the search is restricted, if any.</summary>
+    public JobId? Tree { get; init; }
 }

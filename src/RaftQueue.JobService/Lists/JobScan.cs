@@ -18,6 +18,7 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
     private const int HeaderBytes = 2 * sizeof(long); // the next slot and the number of slots
 
     private readonly List<JobPosition> _found = [];
+    private readonly TreeWalk? _tree = criteria.Tree is { } root ? new TreeWalk(root, node.Shards.Count) : null;
     private JobPosition _after = cursor.NewestFirst ? default : cursor.Job;
     private JobPosition _before = cursor.NewestFirst ? cursor.Job : JobPosition.End;
     private bool _isTruncated;
@@ -25,7 +26,7 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
     private long _from;
     private long _slots;
 
-    public bool IsDone => _shard == shards.Count;
+    public bool IsDone => _tree is null ? _shard == shards.Count : _tree.NextShard is null;
 
     /// <summary>The fraction of the scan that is done. All shards have the same weight.</summary>
     public double Progress => (_shard + (_from > 0 ? Math.Min(1, (double)_from / _slots) : 0)) / shards.Count;
@@ -35,11 +36,11 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
     /// <summary>Examines the next jobs. Returns false if this node can no longer serve reads.</summary>
     public async ValueTask<bool> TryStepAsync(CancellationToken cancellationToken)
     {
-        ShardId shard = shards[_shard];
+        ShardId shard = _tree?.NextShard ?? shards[_shard];
         ReadOutcome read = await node.ReadAsync(
                 shard,
                 ReadConsistency.Stale,
-                new Step(criteria, _after.In(shard), _before.In(shard), _from),
+                new Step(criteria, _after.In(shard), _before.In(shard), _from, _tree),
                 static (store, step, into) => step.Run(store, into),
                 cancellationToken
             )
@@ -52,7 +53,7 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
             _found.Add(new JobPosition(shard, job));
         if (_found.Count >= 2 * MaxResults)
             SortAndTruncate();
-        if (_from == 0)
+        if (_from == 0 && _tree is null)
             _shard++;
         return true;
     }
@@ -78,7 +79,7 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
             _before = _found[^1];
     }
 
-    internal sealed record Step(SearchCriteria Filter, ListedJob After, ListedJob Before, long From)
+    internal sealed record Step(SearchCriteria Filter, ListedJob After, ListedJob Before, long From, TreeWalk? Tree = null)
     {
         public static ReadOnlySpan<ListedJob> JobsOf(ReadOutcome read) =>
             MemoryMarshal.Cast<byte, ListedJob>(read.Result.Span[HeaderBytes..]);
@@ -86,7 +87,9 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
         public bool Run(JobStore store, PooledBuffer into)
         {
             into.Write(stackalloc byte[HeaderBytes]);
-            long next = store.FindJobs(Filter.Decode(), After, Before, From, into);
+            if (Tree is not null)
+                store.FindInTree(Tree, Filter.Decode(), After, Before, into);
+            long next = Tree is not null ? 0 : store.FindJobs(Filter.Decode(), After, Before, From, into);
             BinaryPrimitives.WriteInt64LittleEndian(into.Patch(0, sizeof(long)), next);
             BinaryPrimitives.WriteInt64LittleEndian(into.Patch(sizeof(long), sizeof(long)), store.JobSlots);
             return true;

@@ -12,9 +12,12 @@ internal sealed record SearchCriteria(byte[] Filter, byte[] AllowedQueues)
     /// <inheritdoc cref="JobFilter.OnlyExternal"/>
     public bool OnlyExternal { get; init; }
 
+    /// <summary>The job to whose tree the search is restricted, if any.</summary>
+    public JobId? Tree { get; init; }
+
     public string CacheKey =>
         $"{Convert.ToBase64String(Filter)} {Convert.ToBase64String(AllowedQueues)} {Convert.ToBase64String(HoldsLimit)}"
-        + $" {OnlyExternal}";
+        + $" {OnlyExternal} {Tree}";
 
     public JobFilter Decode()
     {

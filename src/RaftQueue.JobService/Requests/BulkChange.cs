@@ -16,6 +16,18 @@ public sealed class BulkChange : EncodedRequest
         BulkCommand.Write(new MessagePackWriter(buffer), IdempotencyKey.EnvelopeOf(key), action, filter, to);
     }
 
+    /// <summary>Encodes the cancellation of those jobs of a tree that match a filter.</summary>
+    public BulkChange(PooledBuffer buffer, IdempotencyKey? key, JobId tree, scoped in JobFilter filter)
+        : base(buffer)
+    {
+        (Queue, To, Tree, SearchesPayloads) = (filter.Queue.ToArray(), [], tree, filter.SearchesPayloads);
+        buffer.Clear();
+        CancelTreeCommand.Write(new MessagePackWriter(buffer), IdempotencyKey.EnvelopeOf(key), tree, filter);
+    }
+
+    /// <summary>The root of the tree to cancel, if any.</summary>
+    public JobId? Tree { get; }
+
     /// <summary>The queue that the filter selects, or empty for all queues.</summary>
     internal byte[] Queue { get; }
 

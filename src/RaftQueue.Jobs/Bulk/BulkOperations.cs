@@ -75,6 +75,24 @@ internal sealed class BulkOperations(
         return Accept(Begin(CommandType.Bulk, command.Action, queue, command.Filter with { States = states }, command.To));
     }
 
+    public ResultCode CancelTree(ReadOnlySpan<byte> body)
+    {
+        if (!CancelTreeCommand.TryRead(body, out CancelTreeCommand command))
+            return ResultCode.InvalidCommand;
+        if (_state.Caller.IsForbiddenJob(command.Slot, command.Sequence))
+            return ResultCode.Forbidden;
+        if (!current.TryTouch(command.Slot, command.Sequence, out _, out _))
+            return ResultCode.JobNotFound;
+        if (_operations.IsFull)
+            return ResultCode.OperationsFull;
+        OperationId id = Begin(CommandType.CancelTree, BulkAction.Cancel, queue: null, command.Filter);
+        RunningOperation operation = _operations.FindRunning(id.Number)!;
+        // A tree needs no scan, and includes the children that are created after this entry.
+        (operation.Record.Phase, operation.Record.Through) = (OperationPhase.Processing, ulong.MaxValue);
+        operation.Selection.Add(new JobSelection.Entry(command.Sequence, command.Slot, IsSelected: true), _state.IsLarge);
+        return Accept(id);
+    }
+
     public ResultCode StopMove(ReadOnlySpan<byte> body)
     {
         if (!StopMoveCommand.TryRead(body, out StopMoveCommand command))
@@ -124,7 +142,7 @@ internal sealed class BulkOperations(
         RecordWriter fields = writer.WriteRecordHeader(RunningOperation.RequiredArguments);
         writer.WriteStringOrNil(target);
         filter.Write(writer);
-        if (fields.BeginOptional(action == BulkAction.MoveBack && _state.Caller.IsRestricted))
+        if (fields.BeginOptional((action == BulkAction.MoveBack || type == CommandType.CancelTree) && _state.Caller.IsRestricted))
             writer.WriteString(_state.Caller.Queues);
         var record = new OperationRecord
         {
@@ -233,6 +251,8 @@ internal sealed class BulkOperations(
     /// </summary>
     private int Process(RunningOperation operation, in JobSelection.Entry next, int pointsLeft)
     {
+        if (next.IsEventSearch)
+            return JobPoints * current.Trees.CancelEvents(operation, (pointsLeft / JobPoints) + 1);
         readAhead.Selected(operation, (pointsLeft / JobPoints) + 1);
         if (!next.IsSelected || !_jobs.TryLoad(next.Slot, next.Sequence, out JobRecord job) || job.Has(JobFlags.Ghost))
         {

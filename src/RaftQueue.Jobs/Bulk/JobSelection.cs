@@ -19,7 +19,7 @@ internal sealed class JobSelection(PageStore pages, PageNumber headerPage)
     {
         bool isFound = _tree.TryNext(new TreeEntry(0, (long)sequence << 1, 0), out TreeEntry key);
         entry = EntryOf(key);
-        return isFound && entry.Sequence == sequence;
+        return isFound && entry.Sequence == sequence && !entry.IsEventSearch;
     }
 
     /// <summary>Finds the entry of the oldest job. Returns false if there is none.</summary>
@@ -50,12 +50,13 @@ internal sealed class JobSelection(PageStore pages, PageNumber headerPage)
     public void Remove(in Entry entry) => Invariant.That(_tree.Remove(KeyOf(entry)), "only an existing entry is removed");
 
     private static TreeEntry KeyOf(in Entry entry) =>
-        new(0, ((long)entry.Sequence << 1) | (entry.IsSelected ? 1L : 0L), entry.Slot);
+        new(entry.IsEventSearch ? 1 : 0, ((long)entry.Sequence << 1) | (entry.IsSelected ? 1L : 0L), entry.Slot);
 
-    private static Entry EntryOf(in TreeEntry key) => new((ulong)key.Minor >> 1, key.Value, (key.Minor & 1) != 0);
+    private static Entry EntryOf(in TreeEntry key) => new((ulong)key.Minor >> 1, key.Value, (key.Minor & 1) != 0, key.Major != 0);
 
     /// <summary>
     /// A job that a bulk operation's scan has recorded. <c>IsSelected</c> indicates whether the operation must process the job.
     /// </summary>
-    public readonly record struct Entry(ulong Sequence, long Slot, bool IsSelected);
+    /// <param name="IsEventSearch">Whether only the events of this job of a tree remain. Such entries come last.</param>
+    public readonly record struct Entry(ulong Sequence, long Slot, bool IsSelected, bool IsEventSearch = false);
 }

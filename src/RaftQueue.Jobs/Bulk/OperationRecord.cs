@@ -7,9 +7,9 @@ namespace RaftQueue.Jobs;
 [StructLayout(LayoutKind.Sequential, Pack = 2, Size = RecordSize)]
 internal struct OperationRecord
 {
-    public const int RecordSize = 132;
+    public const int RecordSize = 136;
 
-    /// <summary>The space of a record in its page. The bytes after the last field are zero and reserved for new fields.</summary>
+    /// <summary>The space of a record in its page.</summary>
     public const int StoredBytes = 136;
 
     public ulong Number;
@@ -69,7 +69,7 @@ internal struct OperationRecord
 
     /// <summary>
     /// When the bulk operation scans a time-ordered tree of jobs, the time key of the last job examined. The scan resumes after
-    /// that job.
+    /// that job. For a tree of children, this and the next field instead hold a <see cref="TreeLinks.Cursor"/>.
     /// </summary>
     public UInt48 AfterTime;
     public ulong AfterSequence;
@@ -87,6 +87,9 @@ internal struct OperationRecord
     public ulong CallerHash;
 
     private long _roomPlusOne;
+
+    /// <summary>For a tree, the number of <see cref="CancelEventsCommand"/> messages that have not been delivered.</summary>
+    public int PendingMessages;
 
     /// <summary>
     /// For a move to another shard, the bytes that its target's quotas had left when it began, minus those that it has sent. Null

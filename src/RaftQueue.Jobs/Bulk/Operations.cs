@@ -100,7 +100,7 @@ internal sealed class Operations
         return new OperationId(record.Number, _state.Shard, slot);
     }
 
-    /// <summary>Looks up an operation by an untrusted id. Must be called between entries.</summary>
+    /// <summary>Looks up an operation by an untrusted id. A running one is current only between entries.</summary>
     public bool TryFind(in OperationId id, out OperationRecord operation)
     {
         operation = default;
@@ -112,6 +112,21 @@ internal sealed class Operations
     }
 
     public RunningOperation? FindRunning(ulong number) => _running.Find(operation => operation.Record.Number == number);
+
+    /// <summary>Counts the work that another shard has done for an operation, unless its record has been removed.</summary>
+    public void CountRemote(in OperationId id, int changed, int skipped, bool endsMessage)
+    {
+        RunningOperation? running = FindRunning(id.Number);
+        OperationRecord finished = default;
+        if (running is null && !TryFind(id, out finished))
+            return;
+        ref OperationRecord record = ref running is null ? ref finished : ref running.Record;
+        record.Matched += changed + skipped;
+        record.Changed += changed;
+        record.Skipped += skipped;
+        record.PendingMessages -= endsMessage ? 1 : 0;
+        _slab.Write(id.Slot, record);
+    }
 
     /// <summary>Returns whether an unfinished purge, redrive or bulk change targets this specific queue.</summary>
     public bool AnyFor(PageNumber queue)
@@ -269,7 +284,7 @@ internal sealed class Operations
     }
 
     private static bool Overrules(in OperationRecord cancel, in OperationRecord retry) =>
-        cancel.Action == BulkAction.Cancel
+        cancel is { Action: BulkAction.Cancel, Type: not CommandType.CancelTree }
         && retry.Action == BulkAction.Retry
         && retry.Phase != OperationPhase.Done
         && retry.Number < cancel.Number

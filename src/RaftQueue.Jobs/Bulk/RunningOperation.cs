@@ -57,6 +57,9 @@ internal sealed class RunningOperation
         return filter;
     }
 
+    /// <summary>Returns the filter of a tree's cancellation, with the queues that its caller may use.</summary>
+    public JobFilter ReadScope() => ReadFilter() with { AllowedQueues = _allowedTargets };
+
     /// <summary>
     /// Returns whether the caller that started the operation may use a queue. Moving dead letters back needs this check for each
     /// job, because the queues from which they came are not known in advance.

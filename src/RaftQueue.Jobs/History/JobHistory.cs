@@ -11,7 +11,10 @@ internal sealed class JobHistory(ShardState state)
 
     /// <summary>Counts a job that succeeds. <see cref="JobTable.Run"/> must hold its saved run data.</summary>
     public void Add(QueueState queue, in JobRecord job) =>
-        Count(queue, QueueBytes.PerJob + job.Payload.Length + job.Rare.Length + state.Jobs.Run.StoredBytes);
+        Count(
+            queue,
+            QueueBytes.PerJob + job.Payload.Length + job.Rare.Length + state.Jobs.Run.StoredBytes + state.Mailboxes.BytesOf(job)
+        );
 
     /// <summary>Called before a succeeded or cancelled job leaves its list.</summary>
     public void Remove(QueueState queue, long slot, in JobRecord job)

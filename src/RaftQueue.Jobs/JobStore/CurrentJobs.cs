@@ -10,6 +10,8 @@ namespace RaftQueue.Jobs;
 internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLifecycle lifecycle, ReadAhead readAhead)
     : JobStorePart(state)
 {
+    public TreeCancellations Trees => field ??= new TreeCancellations(_state, lifecycle, this);
+
     /// <summary>
     /// Whether more timers are due than the current log entry is allowed to fire. Only then can a command encounter a job with an
     /// overdue state change, such as an expired lease. <see cref="Settle"/> then applies that change immediately, so that the
@@ -90,7 +92,10 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
             bool cancels = operation.Record.Action == BulkAction.Cancel;
             if (!cancels)
                 lifecycle.Delete(queue, slot, ref job);
-            operation.Count(isChanged: !cancels || lifecycle.TryCancel(queue, slot, ref job));
+            if (operation.Record.Type == CommandType.CancelTree)
+                Trees.Cancel(operation, slot, job);
+            else
+                operation.Count(isChanged: !cancels || lifecycle.TryCancel(queue, slot, ref job));
             lifecycle.TrimAfterFinish();
             if (_jobs.TryLoad(slot, job.Sequence, out job) && !job.Has(JobFlags.Ghost))
                 continue;

@@ -110,7 +110,11 @@ internal sealed class JobCommands(
         states.Leave(queue, slot, ref job);
         JobLifecycle.InvalidateExpiredToken(ref job);
         if (job.State == JobState.Succeeded)
+        {
             job.Runs++;
+            _state.Mailboxes.Delete(job);
+        }
+
         job.Attempt = 0;
         job.Version++;
         // A retried job is due immediately. The exception is a job that ended only because of a dependency: it keeps its original
@@ -164,6 +168,9 @@ internal sealed class JobCommands(
         queue.Settings.Defaults.ApplyTo(ref spec, content);
         if (command.Fields.HasFlag(ChangedFields.Payload) && _revisions.MustStartOver(job, spec, comparesType: false))
             _revisions.StartOver(queue, command.Slot, ref job);
+        // A handler that starts over reads from the first message, which may already exist.
+        if (command.Fields.HasFlag(ChangedFields.ResumeState))
+            lifecycle.EndMessageWait(queue, command.Slot, ref job);
         ChangeContent(command.Slot, ref job, command.Fields, spec);
         if (command.Fields.HasFlag(ChangedFields.ResumeState))
             new ResumeStates(_state).Replace(ref job, default, _jobs.DistrictOf(command.Slot));

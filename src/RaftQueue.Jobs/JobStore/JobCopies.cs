@@ -5,11 +5,12 @@ internal static class JobCopies
 {
     /// <summary>
     /// Returns whether nothing refers to the job's id, which a copy would not have: no dependency, no dependent, and no outside
-    /// system that has yet to complete it.
+    /// system that has yet to complete it or sends it messages.
     /// </summary>
     public static bool CanCopy(ShardState state, in JobRecord job) =>
         state.Jobs.Rare(job).DependsOn.IsEmpty
         && !state.Dependencies.HasDependents(job.Sequence)
+        && !state.Mailboxes.Exists(job)
         && !(state.Gates.KeepsWaitingExternalJobs && job.AwaitsEvent);
 
     /// <summary>

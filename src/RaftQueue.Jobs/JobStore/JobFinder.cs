@@ -83,6 +83,25 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         return ScanSlots(ref search, queue, from: 0);
     }
 
+    /// <summary>Like a search of <see cref="Find"/> through the indexes, for the jobs that one step of a walk reaches.</summary>
+    public void FindInTree(TreeWalk walk, scoped in JobFilter filter, in ListedJob after, in ListedJob before, PooledBuffer into)
+    {
+        _pages.BeginStep();
+        List<long> slots = walk.Advance(_state);
+        QueueState? queue = null;
+        if (!filter.Queue.IsEmpty && (queue = _queues.Find(filter.Queue)) is null)
+            return;
+        var search = new Search
+        {
+            Filter = filter with { PayloadContains = default, ErrorContains = default },
+            After = after,
+            Before = before,
+            Into = into,
+        };
+        foreach (long slot in slots)
+            Examine(ref search, queue, slot);
+    }
+
     /// <summary>Writes a previously found job as a <see cref="Views.JobView"/>, if it still exists and still matches.</summary>
     public bool TryWriteListed(scoped in JobFilter filter, in JobId id, JobParts parts, in MessagePackWriter writer)
     {

@@ -36,6 +36,7 @@ public sealed partial class JobStore : IDisposable
     private readonly LeaseVerbs _verbs;
     private readonly JobCommands _jobCommands;
     private readonly ExternalJobs _externalJobs;
+    private readonly MessageSends _messageSends;
     private readonly DeadLetters _deadLetters;
     private readonly ShardMessages _shardMessages;
     private readonly FollowUps _followUps;
@@ -78,6 +79,7 @@ public sealed partial class JobStore : IDisposable
         var waitRules = new WaitRules(_state, _enqueues, _current, _dependents);
         _verbs = new LeaseVerbs(_state, _states, _lifecycle, _current, _followUps, _dependents, waitRules);
         _externalJobs = new ExternalJobs(_state, _lifecycle, _current, _views);
+        _messageSends = new MessageSends(_state, _lifecycle, _current);
         _bulk = new BulkOperations(_state, _lifecycle, _current, _jobCommands, _moved, _readAhead);
         _queueCommands = new QueueCommands(_state, _states, _limits, _lifecycle, _bulk, _views);
         _recurring = new RecurringJobs(_state, _enqueues);
@@ -351,18 +353,20 @@ public sealed partial class JobStore : IDisposable
     /// Writes the progress of a purge, redrive or bulk change as a <see cref="OperationView"/>. Returns false, and writes
     /// nothing, if no operation has this id.
     /// </summary>
-    public bool TryWriteOperation(in OperationId id, in MessagePackWriter writer)
-    {
-        _pages.BeginStep();
-        if (id.Shard != Shard || !_operations.TryFind(id, out OperationRecord operation))
-            return false;
-        writer.WriteArrayHeader(OperationView.RequiredFields);
-        writer.WriteBool(operation.Phase == OperationPhase.Done && !_timers.HasMessage(operation.LastMessage));
-        writer.WriteInt64(operation.Matched);
-        writer.WriteInt64(operation.Changed);
-        writer.WriteInt64(operation.Skipped);
-        return true;
-    }
+    public bool TryWriteOperation(in OperationId id, in MessagePackWriter writer) => _views.TryWriteOperation(id, writer);
+
+    /// <inheritdoc cref="Mailboxes.TryWrite"/>
+    public bool TryWriteMessages(in JobId id, MessagePosition from, PooledBuffer into) =>
+        _state.Mailboxes.TryWrite(id, from, into);
+
+    /// <inheritdoc cref="JobFinder.FindInTree"/>
+    public void FindInTree(
+        TreeWalk walk,
+        scoped in JobFilter filter,
+        in ListedJob after,
+        in ListedJob before,
+        PooledBuffer into
+    ) => _finder.FindInTree(walk, filter, after, before, into);
 
     /// <summary>
     /// Writes up to <paramref name="limit"/> queues after <paramref name="afterName"/> (empty to start at the first) in ordinal

@@ -201,7 +201,10 @@ internal sealed class LeaseVerbs(
             return;
         if (awaited.IsEmpty)
         {
-            GiveBack(queue, ref job, item, end, isWait: false, failure: null);
+            // The message may have arrived since the worker looked for it. No later command would then end the delay.
+            bool hasMessage =
+                item.AwaitMessage is { } message && _state.Gates.HasMessages && !_state.Mailboxes.TryAwait(job, message);
+            GiveBack(queue, ref job, hasMessage ? item with { DelayMs = null } : item, end, isWait: false, failure: null);
             followUps.Enqueue(next, item.Lease, writer);
             return;
         }
@@ -279,11 +282,28 @@ internal sealed class LeaseVerbs(
         lifecycle.EndAttempt(queue, ref job, LeaseEnd.Reschedule, AttemptOutcome.Rescheduled, default);
         _logs.Append(job, item.Logs, endsLease: true);
         _resumeStates.EndRun();
+        if (item.FirstUnread is { } firstUnread)
+            _state.Mailboxes.DropRead(job, firstUnread);
         bool hasWaited = _jobs.HasWaits(job);
         dependents.DropWaits(item.Lease.Slot, ref job);
+        // The new payload is all that remains of the dropped messages, so a retry of the cancelled job needs it.
+        if (item.FirstUnread is not null && job.Has(JobFlags.CancelRequested))
+            SetNextPayload(item, ref job, hasWaited, district: 0);
         if (!lifecycle.TryFinishCancelled(queue, item.Lease.Slot, ref job))
             RunAgain(queue, item, ref job, hasWaited);
         followUps.Enqueue(item.FollowUps, item.Lease, writer);
+    }
+
+    private void SetNextPayload(scoped in RescheduleItem item, ref JobRecord job, bool hasWaited, int district)
+    {
+        if (item.PayloadKind is not { } kind)
+            return;
+        RareFields rare = _jobs.Rare(job);
+        rare.ContentType = item.ContentType;
+        if (hasWaited)
+            rare.Revision++; // The events of this run do not apply to the next payload.
+        _jobs.SetRare(ref job, rare, district);
+        _jobs.SetPayload(ref job, kind, item.Payload, district);
     }
 
     private void RunAgain(QueueState queue, scoped in RescheduleItem item, ref JobRecord job, bool hasWaited)
@@ -299,19 +319,10 @@ internal sealed class LeaseVerbs(
             job.ProducerSettings |= ProducerSettings.Priority;
         job.RunAt = Math.Max(_postponedUntilMs, _entry.DueTime(item.DelayMs, item.RunAtMs));
         int district = _state.DistrictOf(job.RunAt);
-        RareFields rare = _jobs.Rare(job);
-        long? expireAfterMs = rare.ExpireAfterMs;
+        long? expireAfterMs = _jobs.Rare(job).ExpireAfterMs;
         if (expireAfterMs is not null)
             job.Set(JobFlags.HasBegun);
-        if (item.PayloadKind is { } kind)
-        {
-            rare.ContentType = item.ContentType;
-            if (hasWaited)
-                rare.Revision++; // The events of this run do not apply to the next payload.
-            _jobs.SetRare(ref job, rare, district);
-            _jobs.SetPayload(ref job, kind, item.Payload, district);
-        }
-
+        SetNextPayload(item, ref job, hasWaited, district);
         _jobs.Run.SetProgress(default);
         states.Leave(queue, slot, ref job);
         job.Time = 0L; // The end of the lease is no longer needed, and a zero takes no space in a packed record.

@@ -44,9 +44,14 @@ internal sealed class ShardMessages(
         if (!DeliveredCommand.TryRead(body, out DeliveredCommand delivered))
             return ResultCode.InvalidCommand;
         var result = new MessagePackReader(delivered.Result);
-        if (!JobReference.TryRead(ref result, out JobReference target))
+        ReadOnlySpan<byte> cancelled = default;
+        bool isOfTree = _state.Gates.HasTrees && new MessagePackReader(delivered.Result).TryReadBinary(out cancelled);
+        JobReference target = default;
+        if (!isOfTree && !JobReference.TryRead(ref result, out target))
             return ResultCode.InvalidCommand;
-        if (!_state.Messages.TryTake(delivered.Slot, delivered.Sequence, out CommandType type, out byte[] content))
+        if (
+            !_state.Messages.TryTake(delivered.Slot, delivered.Sequence, out ShardId to, out CommandType type, out byte[] content)
+        )
             return ResultCode.JobNotFound;
         if (type == CommandType.MovedJob)
             RecordMove(content, target);
@@ -54,6 +59,8 @@ internal sealed class ShardMessages(
             RecordDeadLetter(content, target);
         if (type == CommandType.Await)
             subscriptions.CompleteDelivery(content);
+        if (type == CommandType.CancelEvents)
+            current.Trees.CompleteDelivery(to, content, cancelled);
         return ResultCode.Ok;
     }
 

@@ -31,13 +31,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         writer.WriteString(_queues.At(job.Queue).Name);
         JobContent.Write(writer, rare.Content, withLists: parts.HasFlag(JobParts.TagsAndHeaders));
         writer.WriteInt64((byte)job.State);
-        writer.WriteInt64(
-            (byte)(
-                job.AwaitsDependencies ? JobReason.Dependency
-                : !heldBackBy.IsEmpty ? JobReason.Limit
-                : job.Reason
-            )
-        );
+        writer.WriteInt64((byte)ReasonOf(job, isHeldBack: !heldBackBy.IsEmpty));
         writer.WriteInt64(job.Priority);
         writer.WriteInt64(job.Attempt);
         writer.WriteInt64(job.MaxAttempts);
@@ -83,6 +77,9 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
             writer.WriteString(rare.CompletedBy);
         if (record.BeginOptional(_jobs.Run.Failures(job) != 0))
             writer.WriteInt64(_jobs.Run.Failures(job));
+        MessagePosition? awaited = job.WaitsToRun ? _state.Mailboxes.Find(job)?.Awaited : null;
+        if (record.BeginOptional(awaited is not null))
+            awaited!.Write(writer);
     }
 
     /// <summary>
@@ -100,6 +97,11 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         _entry.Output.AwaitedBytes += shown.Length;
         _entry.Output.Awaited[id] = shown.WrittenSpan.ToArray();
     }
+
+    private static JobReason ReasonOf(in JobRecord job, bool isHeldBack) =>
+        job.AwaitsDependencies ? JobReason.Dependency
+        : isHeldBack ? JobReason.Limit
+        : job.Reason;
 
     private void WritePayload(in MessagePackWriter writer, in JobRecord job, JobParts parts, int maxBytes)
     {
@@ -213,6 +215,21 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         }
 
         return oldest;
+    }
+
+    public bool TryWriteOperation(in OperationId id, in MessagePackWriter writer)
+    {
+        _pages.BeginStep();
+        if (id.Shard != _state.Shard || !_operations.TryFind(id, out OperationRecord operation))
+            return false;
+        writer.WriteArrayHeader(OperationView.RequiredFields);
+        writer.WriteBool(
+            operation is { Phase: OperationPhase.Done, PendingMessages: 0 } && !_timers.HasMessage(operation.LastMessage)
+        );
+        writer.WriteInt64(operation.Matched);
+        writer.WriteInt64(operation.Changed);
+        writer.WriteInt64(operation.Skipped);
+        return true;
     }
 
     public void WriteJobResult(long slot) =>

@@ -35,6 +35,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _states.Limited.AcquirePermits(job, starts: true);
         _states.Leave(queue, slot, ref job, usesTurn: true);
         _states.DisarmExpiry(slot, ref job);
+        _state.Mailboxes.StopAwaiting(job);
         job.BorrowsGroupSlot = job.Has(JobFlags.Grouped) && !job.Has(JobFlags.HasGroupSlot);
         if (job.BorrowsGroupSlot)
             JobGroups.AcquireGroupSlot(queue, _groups.GroupOf(job), slot, ref job);
@@ -127,6 +128,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         StateChanges.StopAwaiting(ref job);
         _groups.LeaveGroup(queue, slot, ref job);
         _states.DisarmExpiry(slot, ref job);
+        _state.Mailboxes.StopAwaiting(job);
         if (!runLoaded)
         {
             _jobs.Run.Load(job.Run);
@@ -272,6 +274,26 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _states.Wait(queue, slot, ref job, retry: false);
     }
 
+    /// <summary>Makes a job due if it awaits a message, and reloads it.</summary>
+    public void EndMessageWait(QueueState queue, long slot, ref JobRecord job)
+    {
+        if (!_state.Mailboxes.StopAwaiting(job))
+            return;
+        if (job.State == JobState.Scheduled)
+        {
+            EndBackoff(queue, slot, ref job);
+        }
+        else if (job.State == JobState.Blocked)
+        {
+            // Its group or a dependency still blocks the job, which must not continue its sleep afterward.
+            job.RunAt = Math.Min(job.RunAt, _entry.Now);
+            job.Version++;
+            _jobs.Save(slot, job);
+        }
+
+        job = _jobs.Load(slot);
+    }
+
     /// <summary>Returns the time at which the most recent attempt reaches the job's timeout.</summary>
     public long AttemptDeadline(in JobRecord job)
     {
@@ -375,6 +397,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
 
         _states.Leave(queue, slot, ref job);
         _states.PublishRemoval(queue, slot, job);
+        _state.Mailboxes.Delete(job);
         _groups.LeaveGroup(queue, slot, ref job);
         if (!job.Has(JobFlags.HoldsKey))
         {
@@ -543,5 +566,15 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         rare.MovedTo = movedTo;
         _jobs.SetRare(ref job, rare, _jobs.DistrictOf(slot));
         _jobs.Save(slot, job);
+    }
+
+    /// <summary>Cancels a dead job, so that neither a redrive, a dependency nor a late ack revives it.</summary>
+    public void CancelDead(QueueState queue, long slot, ref JobRecord job)
+    {
+        InvalidateExpiredToken(ref job);
+        Retain(queue, slot, ref job, JobState.Cancelled, job.Time, movedTo: default);
+        job.Reason = JobReason.None;
+        _jobs.Save(slot, job);
+        _finishedIn = queue;
     }
 }

@@ -9,11 +9,11 @@ internal sealed class Revisions(ShardState state, StateChanges states, JobLifecy
 {
     private readonly ResumeStates _resumeStates = new(state);
 
-    /// <summary>Returns whether the job has been worked on, and has a different payload than <paramref name="spec"/>.</summary>
+    /// <summary>Returns whether the job has run or has messages, and has another payload than <paramref name="spec"/>.</summary>
     /// <param name="comparesType">Whether a different type also counts, because it selects another handler.</param>
     public bool MustStartOver(in JobRecord job, scoped in JobSpec spec, bool comparesType)
     {
-        if (job.Run.IsNone)
+        if (job.Run.IsNone && !_state.Mailboxes.Exists(job))
             return false;
         ReadOnlySpan<byte> type = JobContent.FindText(_jobs.Rare(job).Content, ContentField.Type);
         return (comparesType && !type.SequenceEqual(JobContent.FindText(spec.Content, ContentField.Type)))
@@ -22,7 +22,7 @@ internal sealed class Revisions(ShardState state, StateChanges states, JobLifecy
             || !spec.Payload.SequenceEqual(_jobs.ReadBlob(job.Payload));
     }
 
-    /// <summary>Clears the resume state, waits and failures of a job that is not leased. The caller must save it.</summary>
+    /// <summary>Clears the state, waits, messages and failures of a job that is not leased. The caller must save it.</summary>
     public void StartOver(QueueState queue, long slot, ref JobRecord job)
     {
         // The job's original dependencies were met before its first lease.
@@ -32,6 +32,8 @@ internal sealed class Revisions(ShardState state, StateChanges states, JobLifecy
             job = _jobs.Load(slot);
         }
 
+        lifecycle.EndMessageWait(queue, slot, ref job);
+        _state.Mailboxes.Delete(job);
         dependents.DropWaits(slot, ref job);
         _resumeStates.Replace(ref job, default, _jobs.DistrictOf(slot));
         if (job.Fence == 0)

@@ -50,7 +50,8 @@ internal sealed class QueueBytes(ShardState state, OrderedTree keptResults)
     public long Of(in JobRecord job)
     {
         (BlobRef log, BlobRef resumeState) = state.Jobs.Run.BlobsOf(job.Run);
-        return PerJob + job.Payload.Length + job.Rare.Length + job.Run.Length + log.Length + resumeState.Length;
+        long separateBytes = log.Length + resumeState.Length + state.Mailboxes.BytesOf(job);
+        return PerJob + job.Payload.Length + job.Rare.Length + job.Run.Length + separateBytes;
     }
 
     /// <summary>Returns whether new jobs with this <see cref="Estimate"/> are larger than a stored job.</summary>

@@ -47,16 +47,16 @@ internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Tim
     /// Removes a message from the outbox after it was delivered to another shard. Returns false if <c>slot</c> does not hold the
     /// message with this number. It is safe to pass an invalid slot.
     /// </summary>
-    public bool TryTake(long slot, ulong number, out CommandType type, out byte[] content)
+    public bool TryTake(long slot, ulong number, out ShardId to, out CommandType type, out byte[] content)
     {
-        (type, content) = (default, []);
+        (to, type, content) = (default, default, []);
         if (!_slab.TryPin(slot, PageIntent.Read, out RecordHandle handle))
             return false;
         handle.Dispose();
         var record = _slab.Read<Record>(slot);
         if (record.Number != number)
             return false;
-        (_, _, type, content) = Read(slot);
+        (_, to, type, content) = Read(slot);
         timers.Remove(TimerKind.Message, Timers.Never, number, slot);
         blobs.Free(record.Content);
         _slab.Free(slot);

@@ -36,6 +36,7 @@ internal struct RootPage
     public const int NamedQueuesHeader = 2624;
     public const int QuotasHeader = 2688;
     public const int KeptResultsHeader = 2752;
+    public const int MailboxesHeader = 2816;
 
     private const ulong Magic = 0x30_31_73_62_6f_4a_51_52; // "RQJobs10"
     private const int SettingsField = 256;

@@ -53,6 +53,7 @@ internal sealed class ShardState
         Receipts = new Receipts(pages, RootPage.ReceiptsHeader, blobs);
         Dependencies = new Dependencies(pages, RootPage.DependenciesHeader, blobs, Timers);
         Successors = new Successors(this, new OrderedTree(pages, PageNumber.Root, RootPage.SuccessorsHeader));
+        Mailboxes = new Mailboxes(this, new OrderedTree(pages, PageNumber.Root, RootPage.MailboxesHeader));
         Claims = new NameClaims(this, new OrderedTree(pages, PageNumber.Root, RootPage.ClaimsHeader));
         Limits = new LimitSettings(pages, RootPage.LimitsHeader, blobs);
         LimitUses = new LimitUses(this, RootPage.LimitUsesHeader, blobs);
@@ -104,6 +105,8 @@ internal sealed class ShardState
     public Dependencies Dependencies { get; }
 
     public Successors Successors { get; }
+
+    public Mailboxes Mailboxes { get; }
 
     public NameClaims Claims { get; }
 

@@ -126,6 +126,15 @@ public enum CommandType : ushort
     /// <summary>Reserves a permit of a named limit for a queue that was passed over.</summary>
     ReserveTurn = 94,
 
+    /// <summary>Appends a message to a job's mailbox.</summary>
+    SendMessage = 95,
+
+    /// <summary>Starts to cancel a job, its children at any depth, and their events.</summary>
+    CancelTree = 96,
+
+    /// <summary>Cancels the events that the jobs of a tree in another shard created. It is sent by that shard's leader.</summary>
+    CancelEvents = 97,
+
     /// <summary>Has no effect. It exists only in <see cref="Primitives.ClusterVersions.TestOnly"/>.</summary>
     TestOnly = 255,
 }

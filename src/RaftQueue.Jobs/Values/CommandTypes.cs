@@ -21,6 +21,8 @@ public static class CommandTypes
                 or CommandType.Reschedule
                 or CommandType.Cancel
                 or CommandType.Complete
+                or CommandType.SendMessage
+                or CommandType.CancelTree
                 or CommandType.Revoke
                 or CommandType.Purge
                 or CommandType.Bulk
@@ -64,6 +66,7 @@ public static class CommandTypes
                 or CommandType.LimitChanged
                 or CommandType.MovedJob
                 or CommandType.LimitPermits
+                or CommandType.CancelEvents
                 or CommandType.NameQueue;
 
     /// <summary>Returns whether the command is idempotent even without an idempotency key.</summary>

@@ -93,4 +93,7 @@ public enum ResultCode : byte
 
     /// <summary>A release would give its job more than <see cref="JobLimits.MaxDependencies"/> dependencies.</summary>
     TooManyDependencies = 55,
+
+    /// <summary>A message would exceed the number or the total size of the messages that one job can hold.</summary>
+    MailboxFull = 56,
 }

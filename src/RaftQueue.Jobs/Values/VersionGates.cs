@@ -9,6 +9,8 @@ namespace RaftQueue.Jobs;
 public readonly record struct VersionGates(byte ClusterVersion)
 {
     public const byte OrderedBatchesVersion = 3;
+    public const byte MessagesVersion = 3;
+    public const byte TreesVersion = 3;
 
     /// <summary>
     /// Whether later jobs can trigger a permit reservation even if they need as many limits as the waiting job.
@@ -23,6 +25,12 @@ public readonly record struct VersionGates(byte ClusterVersion)
 
     /// <summary>Whether a lease request can receive consecutive jobs of one group, and learns which jobs block others.</summary>
     public bool HasOrderedBatches => ClusterVersion >= OrderedBatchesVersion;
+
+    /// <summary>Whether jobs can receive and await messages.</summary>
+    public bool HasMessages => ClusterVersion >= MessagesVersion;
+
+    /// <summary>Whether a job can be cancelled together with its children.</summary>
+    public bool HasTrees => ClusterVersion >= TreesVersion;
 
     /// <summary>Whether an entry has set the version.</summary>
     public bool HasVersion => ClusterVersion != ClusterVersions.None;
@@ -41,6 +49,8 @@ public readonly record struct VersionGates(byte ClusterVersion)
             or CommandType.PauseDelivery
             or (>= CommandType.CreateToken and <= CommandType.NameQueue)
             or (>= CommandType.ClaimName and <= CommandType.ReserveTurn) => ClusterVersion >= 2,
+            CommandType.SendMessage => HasMessages,
+            CommandType.CancelTree or CommandType.CancelEvents => HasTrees,
             CommandType.TestOnly => ClusterVersion == ClusterVersions.TestOnly,
             _ => false,
         };

@@ -125,6 +125,9 @@ public ref struct JobView
     /// <inheritdoc cref="CompleteCommand.CompletedBy"/>
     public ReadOnlySpan<byte> CompletedBy;
 
+    /// <summary>The message that would make the job due before <see cref="RunAtMs"/>, if any.</summary>
+    public MessagePosition? AwaitMessage;
+
     public static bool TryRead(scoped ref MessagePackReader reader, out JobView view)
     {
         JobView read = default;
@@ -146,6 +149,7 @@ public ref struct JobView
             && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64(out read.Revision))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadString(out read.CompletedBy))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64(out read.Failures))
+            && (reader.TryReadAbsent(ref rest) || MessagePosition.TryRead(ref reader, out read.AwaitMessage))
             && reader.TryEndRecord(rest);
         view = read;
         return isValid;

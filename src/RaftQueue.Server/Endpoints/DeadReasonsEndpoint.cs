@@ -20,7 +20,7 @@ internal static class DeadReasonsEndpoint
 {
     private static readonly string[] Criteria =
     [
-        .. JobFilterReader.Names.Where(name => name is not ("queue" or "state" or "retrying")),
+        .. JobFilterReader.Names.Where(name => name is not ("queue" or "state" or "retrying" or "tree")),
     ];
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)

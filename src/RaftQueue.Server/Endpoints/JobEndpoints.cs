@@ -47,6 +47,7 @@ internal static class JobEndpoints
         routes.MapDelete("/v1/jobs/{id}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, CancelAsync));
         routes.MapPost("/v1/jobs/{id}/retry", server.Handle(AccessPolicy.Operate, WorkLane.NewWork, RetryAsync));
         LongJobEndpoints.Map(routes, server);
+        MessageEndpoints.Map(routes, server);
     }
 
     private static async Task<Problem?> GetAsync(RequestContext context)

@@ -28,9 +28,12 @@ internal static class JobListing
         byte[] holdsLimit = ReadHeldLimit(query);
         if (query.End() is { } queryError)
             return queryError;
+        if (criteria.Tree is not null && await OperationEndpoints.RequireTreesAsync(context) is { } tooOld)
+            return tooOld;
         var jobQuery = new JobQuery(criteria.Encode(), criteria.Queue, fields?.Parts ?? (JobParts.All & ~JobParts.Dependencies))
         {
             HoldsLimit = holdsLimit,
+            Tree = criteria.Tree,
             FindsExternalByKey = !context.Caller.Has(Roles.Read),
         };
         context.ReleaseScratch();

@@ -33,6 +33,9 @@ internal static class LeaseEndpoints
                 is { } tooOld
         )
             return tooOld;
+        bool usesMessages = request.Finish?.Any(static list => list.Batch.UsesMessages) == true;
+        if (usesMessages && await MessageEndpoints.RequireVersionAsync(context) is { } lacksMessages)
+            return lacksMessages;
         if (request.Finish?.Any(static verb => verb.Batch.HasDeadJobs) == true)
             RequestAudit.NoteDeadJobs(context);
         // While this node is stopping, send lease requests to another node. A request with an idempotency key is still served,

@@ -29,6 +29,8 @@ internal static class LeaseVerbEndpoints
         using var request = new LeaseVerbRequest(context.Server.Limits, context.Scratch, verb, context.Server.Shards, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
+        if (request.Batch.UsesMessages && await MessageEndpoints.RequireVersionAsync(context) is { } tooOld)
+            return tooOld;
         if (request.Batch.HasDeadJobs)
             RequestAudit.NoteDeadJobs(context);
 

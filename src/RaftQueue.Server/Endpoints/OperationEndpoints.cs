@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Routing;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
 using RaftQueue.Runtime;
+using RaftQueue.Server.Administration;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
@@ -37,6 +38,9 @@ internal static class OperationEndpoints
         routes.MapGetAndHead("/v1/operations/{id}", server.Handle(ReadProgress, WorkLane.Finishing, GetAsync));
     }
 
+    public static Task<Problem?> RequireTreesAsync(RequestContext context) =>
+        ClusterVersionCheck.RequireAsync(context, VersionGates.TreesVersion, "The filter \"tree\"");
+
     private static async Task<Problem?> BeginAsync(
         RequestContext context,
         Func<Caller, byte[], IdempotencyKey?, Task<ShardOutcomes>> begin
@@ -60,7 +64,11 @@ internal static class OperationEndpoints
         var request = new BulkRequest(context.Server.Limits, context.Scratch, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
-        return await RespondAsync(context, context.Services.Operations.ChangeAsync(context.Caller, request.Change!));
+        if (request.Change!.Tree is not null && await RequireTreesAsync(context) is { } tooOld)
+            return tooOld;
+        if (request.Change.Tree?.Shard.Value >= context.Server.Shards)
+            return Outcomes.Rejected(ResultCode.JobNotFound);
+        return await RespondAsync(context, context.Services.Operations.ChangeAsync(context.Caller, request.Change));
     }
 
     private static async Task<Problem?> RespondAsync(RequestContext context, Task<ShardOutcomes> sent)

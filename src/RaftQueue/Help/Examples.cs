@@ -60,6 +60,12 @@ internal static class Examples
             """raftqueue job complete 000acgdqb9sfm00014pk000001 --result '{"by":"ada"}'""",
             "raftqueue job complete --queue approvals --unique-key order-7 --error 'over budget'",
         ],
+        ["raftqueue job send"] =
+        [
+            """raftqueue job send 000acgdqb9sfm00014pk000001 --name paid --payload '{"cents":900}'""",
+            "raftqueue job send --queue orders --unique-key order-7 --name shipped --key evt_7",
+        ],
+        ["raftqueue job messages"] = ["raftqueue job messages 000acgdqb9sfm00014pk000001"],
         ["raftqueue jobs"] =
         [
             "raftqueue jobs mail --state dead",

@@ -16,7 +16,13 @@ public sealed class CommandCostTests(ITestOutputHelper output)
     private const int AllowedJobs = 400_000;
     private const int BytesPerAllowedJob = 8;
 
-    private static readonly CostCase[] s_cases = [.. JobCosts.Cases, .. LeaseCosts.Cases, .. ResourceCosts.Cases];
+    private static readonly CostCase[] s_cases =
+    [
+        .. JobCosts.Cases,
+        .. LeaseCosts.Cases,
+        .. ResourceCosts.Cases,
+        .. MessageAndTreeCosts.Cases,
+    ];
 
     public static IEnumerable<object[]> Inputs => s_cases.Select(one => new object[] { one.Type, one.Input });
 

@@ -82,7 +82,15 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
         return type switch
         {
             CommandType.Extend or CommandType.Nack => [Rows(ItemBodies.Of(type, [resuming]), "/1")],
-            CommandType.Release => [Rows(ItemBodies.Of(type, [waiting]), "/1", "/1/*/7", "/1/*/8/1")],
+            CommandType.Release =>
+            [
+                Rows(ItemBodies.Of(type, [waiting]), "/1", "/1/*/7", "/1/*/8/1"),
+                Rows(MessageAndTreeBodies.AwaitMessage(state.Tokens[0], 0), "/1"),
+            ],
+            CommandType.Reschedule => [Rows(MessageAndTreeBodies.RescheduleAfter(state.Tokens[0], 1), "/1", "/1/*/11")],
+            CommandType.SendMessage => [new(MessageAndTreeBodies.Send(default, "1", "k", Work, "taken"))],
+            CommandType.CancelTree => [new(MessageAndTreeBodies.CancelTree(state.Parent))],
+            CommandType.CancelEvents => [new(MessageAndTreeBodies.CancelEvents(state.Parent))],
             CommandType.Complete =>
             [
                 new(ItemBodies.Complete(state.External, "1", idempotency: s_key)),

@@ -50,10 +50,12 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.TakeTurns();
         workload.PrefetchInGroups();
         workload.UseOrderedBatches();
+        workload.CancelTrees();
         workload.ExhaustCapacity();
         workload.ExhaustQuotas();
         workload.UseAccessTokens();
         workload.UseLongJobs();
+        workload.UseMessages();
         workload.RunAround(trafficSteps: 700, () =>
         {
             atMiddle();

@@ -201,6 +201,13 @@ internal static class CommandExamples
             (CommandType.Change, [Bodies.Change(Id, ChangedFields.ResumeState, new PlainJob())]),
             (CommandType.Complete, [ItemBodies.Complete(Id), ItemBodies.Complete(Id, "1", idempotency: Key)]),
             (CommandType.Complete, [ItemBodies.Complete(Id, error: "error", completedBy: "token")]),
+            (
+                CommandType.SendMessage,
+                [MessageAndTreeBodies.Send(Id), MessageAndTreeBodies.Send(Id, "1", "key", "queue", "unique")]
+            ),
+            (CommandType.Release, [MessageAndTreeBodies.AwaitMessage(Tokens[0], 1)]),
+            (CommandType.Reschedule, [MessageAndTreeBodies.RescheduleAfter(Tokens[0], 1)]),
+            (CommandType.CancelTree, [MessageAndTreeBodies.CancelTree(Id)]),
         ];
     }
 

@@ -45,6 +45,7 @@ internal sealed class MatrixResources(SecuredCluster cluster, ApiClient producer
         return kind switch
         {
             "$queue" => queue,
+            "$queueWithKey" => (await Admin.OkAsync($"POST /v1/queues/{queue}/jobs", """{"unique":{"key":"k"}}"""))["queue"],
             "$job" => id,
             "$cancelledJob" => (await Admin.OkAsync($"DELETE /v1/jobs/{id}"))["id"],
             "$externalJob" => (await Admin.OkAsync($"POST /v1/queues/{queue}/jobs", """{"external":true}"""))["id"],

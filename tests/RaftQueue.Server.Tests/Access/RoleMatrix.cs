@@ -48,6 +48,17 @@ internal static class RoleMatrix
             IsAudited = true,
             UnauditedRole = "complete",
         },
+        new("GET /v1/jobs/{id}/messages", "read enqueue work", null, "$leasedJob"),
+        new("POST /v1/jobs/{id}/messages", "operate complete", """{"name":"paid"}""", "$job")
+        {
+            IsAudited = true,
+            UnauditedRole = "complete",
+        },
+        new("POST /v1/queues/{queue}/messages", "operate complete", """{"name":"paid","uniqueKey":"k"}""", "$queueWithKey")
+        {
+            IsAudited = true,
+            UnauditedRole = "complete",
+        },
         new("POST /v1/jobs/bulk", Operate, """{"filter":{"queue":"$queue"},"action":"cancel"}"""),
         new("GET /v1/operations/{id}", "read operate", null, "$operation"),
         new("POST /v1/leases", Work, """{"queues":["$queue"]}""") { Shows = "\"lease\":" },

@@ -132,12 +132,17 @@ public sealed partial class OpenApiFuzzTests(ITestOutputHelper output) : IAsyncL
             { Topic: "leases" } => await LeaseAsync(),
             { Id: "getOperation" } => JsonNode.Parse((await SendAsync(ExampleOf("changeJobs"), "")).Body)!.Text("operation")!,
             { Id: "completeJob" } => await EnqueueAsync("""{"external":true}"""),
+            { Id: "sendMessageByUniqueKey" } => await EnqueueAsync(
+                """{"unique":{"key":"customer-7"}}""",
+                ExampleOf(operation.Id).Parameters["queue"]
+            ),
             { Id: "retryJob" } => await EnqueueAsync("""{"state":"dead"}"""),
             _ => await EnqueueAsync("{}"),
         };
     }
 
-    private async Task<string> EnqueueAsync(string job) => (await _http.PostAsync("/v1/queues/pages/jobs", job)).Json.Text("id")!;
+    private async Task<string> EnqueueAsync(string job, string queue = "pages") =>
+        (await _http.PostAsync($"/v1/queues/{queue}/jobs", job)).Json.Text("id")!;
 
     private async Task<string> LeaseAsync()
     {

@@ -19,6 +19,7 @@ from ._errors import (
 )
 from ._management.bulk import Operation
 from ._management.events import JobEvent
+from ._management.messages import Message, SentMessage
 from ._management.models import Limit, Queue, Rate
 from ._management.settings import JobDefaults, QueueSettings
 from ._middleware.middleware import Middleware
@@ -56,6 +57,7 @@ __all__ = [
     "JobSuspended",
     "Limit",
     "LogLine",
+    "Message",
     "Middleware",
     "NewJob",
     "NotFoundError",
@@ -75,6 +77,7 @@ __all__ = [
     "RetryError",
     "RunningJob",
     "Schedule",
+    "SentMessage",
     "Snooze",
     "StepError",
     "Task",

@@ -10,10 +10,11 @@ import time
 from collections.abc import Awaitable, Callable, Coroutine
 from datetime import datetime
 from typing import Any, Protocol
+from urllib.parse import urlencode
 
 from ._client import read_pages
 from ._error_text import describe, log_error
-from ._errors import JobSuspended
+from ._errors import JobSuspended, RequestFailedError
 from ._invocation import Ending, Invocation, Invoker
 from ._leasing import active_jobs
 from ._leasing.lease_api import LeaseApi
@@ -24,6 +25,7 @@ from ._logs import logger
 from ._models import Json, parse_dependency
 from ._outcomes import Reschedule, Snooze, deciding_error, result_error, retry_fields
 from ._resuming.resumable_run import ResumableRun
+from ._resuming.state import parse_state
 from ._running_job import RunningJob
 
 Handler = Callable[[RunningJob], Any]
@@ -192,6 +194,13 @@ class JobRun:
     async def enqueue(self, queue: str, job: bytes) -> Json:
         return await self._lease.enqueue(queue, job)
 
+    async def read_messages(self, name: str, first_index: int) -> list[Json]:
+        path = f"/v1/jobs/{self.job.id}/messages?{urlencode({'name': name, 'from': first_index})}"
+        messages: list[Json] = (await self._api.transport.request("GET", path))["messages"]
+        if any("payloadHidden" in message for message in messages):
+            raise RequestFailedError("The job's lease has ended.", code="forbidden")
+        return messages
+
     def _abandon_handler(self) -> None:
         if self._call:
             message = "The handler of job %s in queue %s is abandoned, because it did not end within %g seconds of the shutdown."
@@ -305,7 +314,7 @@ class JobRun:
         return await self._finish(
             "release",
             wait | {"started": True},
-            "The job's wait was rejected" if "dependsOn" in wait else "The sleep was rejected",
+            "The job's wait was rejected" if wait.keys() & {"dependsOn", "awaitMessage"} else "The sleep was rejected",
         )
 
     def _start_keeper(self) -> None:
@@ -361,6 +370,9 @@ class JobRun:
             (self.job._resumable or ResumableRun(self)).warn_of_unreplayed_steps()
         if isinstance(value, Reschedule):
             verb, fields = "reschedule", dict(value._fields)
+            state = self.job._resumable.state if self.job._resumable else parse_state(self.job.raw.get("resumeState"))
+            if counts := state.read_counts:
+                fields["readMessages"] = [{"name": name, "count": count} for name, count in counts.items()]
         else:
             verb, fields = "ack", {} if value is None else {"result": value}
         if self.job._follow_ups and (follow_ups := self.job._follow_ups_for(dead=False)):

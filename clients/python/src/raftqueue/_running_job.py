@@ -1,17 +1,19 @@
 """What a handler receives."""
 
 import asyncio
+import builtins
 import contextvars
 import inspect
 import json
 import threading
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from types import TracebackType
-from typing import Any, Literal, TypeVar, Unpack
+from typing import Any, Literal, TypeVar, Unpack, overload
 
 from ._errors import PermanentError, native_field
 from ._invocation import Ending, Invocation, batch_entries
 from ._logs import LogBuffer, logger
+from ._management.messages import Message
 from ._middleware.enqueuing import defer, enqueuing
 from ._middleware.middleware import Middleware
 from ._models import Dependency, Job, Json, job_fields
@@ -151,6 +153,43 @@ class RunningJob(Job, StepMethods):
         """Like `sleep`, for an `async def` handler."""
         if (run := self._resume()).suspension.sleep(name, duration):
             await run.steps.after_replays()
+
+    @overload
+    def receive(self, name: str, message_name: str, *, timeout: Duration) -> Message[Any] | None: ...
+
+    @overload
+    def receive(
+        self, name: str, message_name: str, *, timeout: Duration, payload_type: builtins.type[_T]
+    ) -> Message[_T] | None: ...
+
+    def receive(self, name: str, message_name: str, *, timeout: Duration, payload_type: Any = Any) -> Message[Any] | None:
+        """Preview. Returns the next unread message with this name, even one from before the job started, or None on a timeout.
+
+        Every later run gets the same outcome. The call waits as `sleep` does, and has the same rules. In an `async def` handler,
+        use `receive_async`.
+
+        Args:
+            timeout: How long to wait, counted from the first call. With 0, the call only looks for a message.
+            payload_type: The type, such as a dataclass or a model, to convert the payload to. A mismatch makes the job dead.
+        """
+        return self._resume().receives.receive(name, message_name, timeout, payload_type)
+
+    @overload
+    async def receive_async(self, name: str, message_name: str, *, timeout: Duration) -> Message[Any] | None: ...
+
+    @overload
+    async def receive_async(
+        self, name: str, message_name: str, *, timeout: Duration, payload_type: builtins.type[_T]
+    ) -> Message[_T] | None: ...
+
+    @must_be_awaited
+    async def receive_async(
+        self, name: str, message_name: str, *, timeout: Duration, payload_type: Any = Any
+    ) -> Message[Any] | None:
+        """Like `receive`, for an `async def` handler."""
+        message = await (run := self._resume()).receives.receive_async(name, message_name, timeout, payload_type)
+        await run.steps.after_replays()
+        return message
 
     def cursor(self, name: str, initial: _T) -> Cursor[_T]:
         """Returns the position of a long loop: the one that an earlier run has stored under this name, or else `initial`."""

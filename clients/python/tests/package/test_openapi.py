@@ -17,6 +17,7 @@ SCHEMAS = json.loads(DOCUMENT.read_text(encoding="utf-8"))["components"]["schema
 # These fields of a job have no attribute. They are available in `Job.raw`.
 RAW_JOB_FIELDS = """
     source limit limits version revision startedAt schedule origin movedTo attempts attributes dependents payloadHidden lease
+    awaitMessage
 """
 
 
@@ -128,8 +129,8 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
             "Nack": "token error delayMs dead logs then thenOnlyIfDead resumeState resumeSequence progressed",
             "Extends.extends": "token leaseMs progress logs resumeState resumeSequence progressed",
             "Releases.releases": "token reason started delayMs resumeState resumeSequence progressed "
-            "then dependsOn onDependencyFailure",
-            "Reschedule": "token delayMs runAt payload payloadBase64 contentType priority logs then",
+            "then dependsOn onDependencyFailure awaitMessage",
+            "Reschedule": "token delayMs runAt payload payloadBase64 contentType priority logs then readMessages",
             "NewLogLines": "at level message",
             "TokenResult": "token status code detail pointer retryAfterMs expiresAt remainingMs cancelRequested mayFinish then",
         }.items():

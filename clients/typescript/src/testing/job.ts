@@ -10,7 +10,10 @@ import { snapshotResult } from "../worker/results.js";
 import { isPermanent } from "../worker/resume/step-errors.js";
 
 /** The fields of a test job. By default, it is the first of 25 attempts of a job without a payload in the queue `test`. */
-export type TestJobOptions<Payload> = Partial<Omit<Job<Payload>, "lease"> & Pick<RunningJob, "fence" | "signal">>;
+export type TestJobOptions<Payload> = Partial<Omit<Job<Payload>, "lease"> & Pick<RunningJob, "fence" | "signal">> & {
+  /** The payloads of the job's messages by name, in the order in which they were sent. */
+  messages?: Record<string, readonly unknown[]>;
+};
 
 /** A running job that records what its handler does. All values have made a round trip through JSON, as in a cluster. */
 export interface TestJob<Payload = any> extends RunningJob {
@@ -34,10 +37,11 @@ export interface TestJob<Payload = any> extends RunningJob {
 
 /**
  * Creates a job with which a unit test calls a handler once. Steps and cursors work as in a worker. `sleep` returns at
- * once. `waitForJobs`, `createExternal` and `waitForEvent` reject, because they need a node.
+ * once, and so does a `receive` without a message.
+ * `waitForJobs`, `createExternal` and `waitForEvent` reject, because they need a node.
  */
 export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): TestJob<NoInfer<Payload>> {
-  const { fence = 1, signal = new AbortController().signal, ...fields } = options;
+  const { fence = 1, signal = new AbortController().signal, messages = {}, ...fields } = options;
   const job = asStored({ ...defaults(fields.attempt), ...fields, payload: fields.payload ?? null }) as LeasedJob;
   const followUps: (NewJob & { queue: string })[] = [];
   const followUpsIfDead: typeof followUps = [];
@@ -49,8 +53,11 @@ export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): 
   const store = async ({ resumeState }: { resumeState: object }) => ((storedState = resumeState), { status: "ok" as const });
   const keeper = { isLost: false, saveDelayMs: Infinity, store };
   const abandoned = deferred<unknown>();
-  const call = new HandlerCall({ worker, job, keeper, signal, abandon: abandoned.resolve });
-  const { followUp, followUpIfDead, reschedule, snooze, sleep, step, cursor } = call.attach({});
+  const payloads = new Map(Object.entries(copyValue(messages, "messages") as typeof messages));
+  const readMessages = async (name: string, from: number) =>
+    (payloads.get(name) ?? []).map((payload, index) => ({ name, index, payload, sentAt: job.createdAt })).slice(from);
+  const call = new HandlerCall({ worker, job, keeper, signal, readMessages, abandon: abandoned.resolve });
+  const { followUp, followUpIfDead, reschedule, snooze, sleep, receive, step, cursor } = call.attach({});
 
   const recording: Omit<TestJob, keyof Job> = {
     fence,
@@ -80,6 +87,7 @@ export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): 
     },
     snooze,
     sleep,
+    receive,
     step,
     cursor,
     run: (handler) => runToEnd(call, () => handler(recording as TestJob), abandoned.promise),

@@ -63,6 +63,11 @@ export interface WriteOptions extends CallOptions {
   idempotencyKey?: string;
 }
 
+export interface SendOptions extends WriteOptions {
+  /** Identifies the message, such as by a webhook's event id. Of a job's messages with the same key, only the first is stored. */
+  key?: string;
+}
+
 export interface EnqueueOptions extends WriteOptions {
   /** How long to wait for room in a full queue that has `onFull: "wait"`. Default: 10,000. */
   waitMs?: number;
@@ -80,6 +85,8 @@ export interface JobFilter {
   uniqueKey?: string;
   /** The id of the job that created the jobs as its follow-ups, children or events. */
   parent?: string;
+  /** The id of a job. Selects that job, the children of its waits at any depth, and the events that they created. */
+  tree?: string;
   /** A string is in RFC 3339 format. */
   createdAfter?: Date | string;
   createdBefore?: Date | string;
@@ -105,7 +112,7 @@ export interface WaitOptions extends CallOptions {
 type FinishedState = "succeeded" | "dead" | "cancelled";
 
 /** Limits a bulk operation to the jobs that match all of the given fields. */
-export type BulkFilter = Omit<JobFilter, "queue" | "state" | "holdsLimit" | "retrying" | "order">;
+export type BulkFilter = Omit<JobFilter, "queue" | "state" | "holdsLimit" | "retrying" | "order" | "tree">;
 
 /** Selects the finished jobs that match all of the given fields. */
 export interface DeletionFilter extends BulkFilter {

@@ -117,6 +117,8 @@ export interface Job<Payload = unknown> {
   expiresAt?: string;
   /** The name of the token that completed an external job. */
   completedBy?: string;
+  /** The message for which the job waits until `runAt`. */
+  awaitMessage?: { name: string; index: number };
   error?: string;
   cancelRequested?: boolean;
   /** The last ten attempts, oldest first. */

@@ -1,5 +1,6 @@
 import type { ResultOf, Stored } from "./definitions.js";
 import type { AnyJobs, JobOptions, NewJob } from "./jobs.js";
+import type { Message, ReceiveOptions } from "./messages.js";
 
 /**
  * The functions with which a handler resumes where an earlier run of its job stopped. The handler always starts from the top, and
@@ -34,6 +35,17 @@ export interface Steps<Jobs = AnyJobs> {
    * @throws `JobInterruptedError` until the time has passed. The handler then runs again.
    */
   readonly sleep: (name: string, durationMs: number) => Promise<void>;
+  /**
+   * Preview. Returns the job's next unread message called `messageName`, even one that was sent before the job started, or `null`
+   * after the timeout. Every later run gets the same outcome. It waits as a `sleep` does, and has the same rules.
+   *
+   * @throws `JobInterruptedError` until the message arrives or the time has passed. The handler then runs again.
+   */
+  readonly receive: <Payload = unknown>(
+    name: string,
+    messageName: string,
+    options: ReceiveOptions,
+  ) => Promise<Message<Stored<Payload>> | null>;
   /** Returns a position in a long loop, which starts at `initial`, or where an earlier run left it. */
   readonly cursor: <Value>(name: string, initial: Value) => Cursor<Value>;
   /**

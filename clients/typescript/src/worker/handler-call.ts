@@ -38,6 +38,7 @@ export class HandlerCall {
       snooze: (options) => this.#orFail(() => this.#snooze(options)),
       step: (name, action, options) => this.#steps.step(name, action, options),
       sleep: (name, durationMs) => this.#steps.sleep(name, durationMs),
+      receive: (name, messageName, options) => this.#steps.receive(name, messageName, options),
       cursor: (name, initial) => this.#steps.cursor(name, initial),
       waitForJobs: (name: string, jobs: ChildJobs, options?: { onFailure?: "die" | "run" }) =>
         this.#steps.waitForJobs(job, name, jobs, options?.onFailure),

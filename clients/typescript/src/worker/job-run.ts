@@ -28,6 +28,7 @@ import {
 } from "./outcome-action.js";
 import type { Sequence } from "./sequence.js";
 import { snapshotResult } from "./results.js";
+import { readMessages } from "./resume/receives.js";
 import { tolerateUnhandled } from "./resume/unhandled.js";
 import { isPermanent } from "./resume/step-errors.js";
 import { watchHandler } from "./stuck.js";
@@ -64,6 +65,7 @@ export class JobRun {
       keeper: this.#keeper,
       signal: this.#controller.signal,
       clusterNow: () => Date.parse(job.lease.expiresAt) - job.lease.remainingMs + Math.floor(performance.now() - grantedAt),
+      readMessages: (name, from) => readMessages(worker.transport, job.id, name, from, this.#controller.signal),
       abandon: (error) => this.#onHandlerAbandoned.forEach((callback) => callback(error)),
       warn: (text) => worker.logger.warn(`${this.#name}: ${text}`, about(job)),
       watchStep: (step, ended) => {
@@ -148,7 +150,7 @@ export class JobRun {
       if (then && wrapsEnqueues) then = await Promise.all(then);
       resumable?.warnOfUnreplayedSteps();
       if (!nextRun) return { verb: "ack", fields: { result: snapshotResult(result), then } };
-      return { verb: "reschedule", fields: { ...nextRun, then } };
+      return { verb: "reschedule", fields: { ...nextRun, then, readMessages: resumable?.readMessages } };
     } catch (error) {
       return this.#outcomeOf(await this.#call.settle(error));
     } finally {

@@ -39,6 +39,7 @@ export const CANCELLED: Outcome = { verb: "nack", fields: { error: "cancelled" }
 /** Names what the handler has requested. The subject of a release that the worker makes on its own is `release`. */
 export function subjectOf({ verb, fields }: Outcome): string {
   if (fields.dependsOn) return "wait";
+  if (fields.awaitMessage) return "receive";
   return fields.started && fields.delayMs !== undefined ? "sleep or snooze" : verb;
 }
 

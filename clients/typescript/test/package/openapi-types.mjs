@@ -34,7 +34,7 @@ const models = [
   // The queue is a separate argument.
   ["FollowUp", "api.NewJob", "queue payloadBase64"],
   // The worker adds the token, the log lines and the follow-ups.
-  ["Reschedule", "api.NextRun", "token logs then payloadBase64"],
+  ["Reschedule", "api.NextRun", "token logs then payloadBase64 readMessages"],
   // Results are matched by position, and leases are timed by remainingMs. The worker does not expose the ids of follow-ups.
   ["TokenResult", "leases.LeaseResult", "token expiresAt then"],
   // The detail becomes the message. The type and the title only repeat the code.
@@ -51,7 +51,7 @@ const models = [
   [
     "Releases.releases",
     "{}",
-    "token reason started delayMs resumeState resumeSequence progressed then dependsOn onDependencyFailure",
+    "token reason started delayMs resumeState resumeSequence progressed then dependsOn onDependencyFailure awaitMessage",
   ],
   ["NewLogLines", "{}", "at level message"],
 ];

@@ -30,15 +30,11 @@ public static class ResultText
         if (body.TryReadNil())
             return head;
 
+        if (type is CommandType.SendMessage or CommandType.CancelTree or CommandType.CancelEvents)
+            return $"{head} {OfMessageOrTree(type, ref body)}";
         if (
-            type
-                is CommandType.Cancel
-                    or CommandType.Retry
-                    or CommandType.Change
-                    or CommandType.Complete
-                    or CommandType.Purge
-                    or CommandType.Redrive
-                    or CommandType.Bulk
+            type is CommandType.Cancel or CommandType.Retry or CommandType.Change or CommandType.Complete
+            || type is CommandType.Purge or CommandType.Redrive or CommandType.Bulk
             || (type == CommandType.Enqueue && single && result.Code == ResultCode.Ok)
         )
         {
@@ -215,5 +211,15 @@ public static class ResultText
         }
 
         return $"{token.Status} then {string.Join(',', numbers)}";
+    }
+
+    private static string OfMessageOrTree(CommandType type, ref MessagePackReader body)
+    {
+        if (type == CommandType.CancelTree)
+            return One(CommandType.Bulk, ref body, ids: null);
+        if (type == CommandType.CancelEvents && body.TryReadBinary(out ReadOnlySpan<byte> counts))
+            return Convert.ToHexString(counts);
+        Require.Readable(SentMessageRow.TryRead(ref body, out SentMessageRow row));
+        return row.ToString();
     }
 }

@@ -34,6 +34,7 @@ internal static class OutcomeItems
                 Then = outcome.FollowUps,
                 DependsOn = waiting.Wait?.DependsOn,
                 OnDependencyFailure = waiting.Wait?.OnFailure,
+                AwaitMessage = waiting.AwaitMessage,
                 ResumeState = state,
                 Progressed = unsent?.Progressed,
             },
@@ -50,6 +51,7 @@ internal static class OutcomeItems
             {
                 Delay = again.Delay,
                 Payload = again.Payload,
+                ReadMessages = running.FindResumable()?.Document.CountReadMessages() is [_, ..] counts ? counts : null,
                 Logs = logs,
                 Then = outcome.FollowUps,
             },

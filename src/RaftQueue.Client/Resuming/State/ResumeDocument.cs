@@ -28,6 +28,8 @@ internal sealed record ResumeDocument
     /// <summary>The end of each sleep, in Unix milliseconds.</summary>
     public Section<long> Sleeps { get; init; } = Section<long>.Empty;
 
+    public Section<StoredReceive> Receives { get; init; } = Section<StoredReceive>.Empty;
+
     /// <summary>The final errors of the steps.</summary>
     public Section<StoredFailure> Failures { get; init; } = Section<StoredFailure>.Empty;
 
@@ -92,6 +94,15 @@ internal sealed record ResumeDocument
         return found;
     }
 
+    /// <summary>Returns how many messages of each name all runs have read, which is also the index of the next one.</summary>
+    public List<ReadMessageCount> CountReadMessages() =>
+        [
+            .. Receives
+                .Entries.Where(receive => receive.Value.Index is not null)
+                .GroupBy(receive => receive.Value.Message, receive => receive.Value.Index!.Value, StringComparer.Ordinal)
+                .Select(indexes => new ReadMessageCount(indexes.Key, indexes.Max() + 1)),
+        ];
+
     public string[] KeysIn(string key) => Contains.GetOrDefault(key) ?? [];
 
     /// <summary>Returns whether this document has a step that an earlier one lacks, or a different cursor.</summary>
@@ -134,6 +145,7 @@ internal sealed record ResumeDocument
             "order" => document with { Order = Read(value => value.Deserialize(types.Int32)) },
             "holds" => document with { Holds = Read(value => value.Deserialize(types.Int64Array)) },
             "sleeps" => document with { Sleeps = Read(value => value.Deserialize(types.Int64)) },
+            "receives" => document with { Receives = Read(value => value.Deserialize(types.StoredReceive)) },
             "contains" => document with { Contains = Read(value => value.Deserialize(types.StringArray)) },
             "after" => document with { After = Read(value => value.Deserialize(types.Int32)) },
             _ => throw new JsonException(),
@@ -164,6 +176,7 @@ internal sealed record ResumeDocument
         Order.Write(json, "order", ResumeJson.Default.Int32);
         Holds.Write(json, "holds", ResumeJson.Default.Int64Array);
         Sleeps.Write(json, "sleeps", ResumeJson.Default.Int64);
+        Receives.Write(json, "receives", ResumeJson.Default.StoredReceive);
         Contains.Write(json, "contains", ResumeJson.Default.StringArray);
         After.Write(json, "after", ResumeJson.Default.Int32);
         json.WriteEndObject();
@@ -180,6 +193,7 @@ internal sealed record ResumeDocument
     RespectRequiredConstructorParameters = true
 )]
 [JsonSerializable(typeof(StoredWait))]
+[JsonSerializable(typeof(StoredReceive))]
 [JsonSerializable(typeof(StoredFailure))]
 [JsonSerializable(typeof(long[]))]
 [JsonSerializable(typeof(string[]))]

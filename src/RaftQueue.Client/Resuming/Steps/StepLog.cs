@@ -41,6 +41,8 @@ internal sealed class StepLog(RunningJob running)
 
     public void WaitStarted(string name) => Write("Wait", name, "started");
 
+    public void ReceiveEnded(string name, bool hasArrived) => Write("Wait", name, hasArrived ? "ended" : "ended: timed out");
+
     public void WaitEnded(string name, StoredWait wait, bool isEvent)
     {
         if (wait.Failed is not { Count: > 0 } failed)

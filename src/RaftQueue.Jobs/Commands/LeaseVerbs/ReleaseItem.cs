@@ -3,7 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// One lease in a release command: <c>[ slot, sequence, fence, delayMs|nil ; reason, started, resume, followUps, dependsOn ]</c>.
+/// One lease in a release command:
+/// <c>[ slot, sequence, fence, delayMs|nil ; reason, started, resume, followUps, dependsOn, awaitMessage ]</c>.
 /// </summary>
 public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
 {
@@ -33,6 +34,9 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
     /// </summary>
     public ReadOnlySpan<byte> DependsOn;
 
+    /// <summary>The message that ends the delay early, if any.</summary>
+    public MessagePosition? AwaitMessage;
+
     private bool _isReasonInvalid;
 
     public readonly bool HasValidOptionalFields => !_isReasonInvalid;
@@ -54,6 +58,8 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
             writer.WriteRaw(FollowUps);
         if (record.BeginOptional(!DependsOn.IsEmpty))
             writer.WriteRaw(DependsOn);
+        if (record.BeginOptional(AwaitMessage is not null))
+            AwaitMessage!.Write(writer);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out ReleaseItem item)
@@ -68,6 +74,7 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
             && (reader.TryReadAbsent(ref rest) || FollowUp.TryReadAll(ref reader, out item.FollowUps))
             && (reader.TryReadAbsent(ref rest) || DependencyList.TryRead(ref reader, out item.DependsOn))
             && DependencyList.RefersOnlyToFirst(item.DependsOn, new FollowUp.Reader(item.FollowUps).Count)
+            && (reader.TryReadAbsent(ref rest) || MessagePosition.TryRead(ref reader, out item.AwaitMessage))
             && reader.TryEndRecord(rest);
     }
 

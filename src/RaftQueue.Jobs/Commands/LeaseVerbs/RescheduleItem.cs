@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// One lease in a reschedule command: <c>[ slot, sequence, fence, delayMs|nil, runAtMs|nil, payloadKind|nil, payload|nil,
-/// contentType|nil, priority|nil, followUps|nil ; logs ]</c>.
+/// contentType|nil, priority|nil, followUps|nil ; logs, firstUnread ]</c>.
 /// </summary>
 public ref struct RescheduleItem : ILeaseVerbItem<RescheduleItem>
 {
@@ -30,6 +30,9 @@ public ref struct RescheduleItem : ILeaseVerbItem<RescheduleItem>
     /// <summary>The lines to add to the job's log (see <see cref="LogLines"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> Logs;
 
+    /// <summary>For each name of which the run has read messages, the first message that the job keeps.</summary>
+    public IReadOnlyList<MessagePosition>? FirstUnread;
+
     public readonly bool HasValidOptionalFields => LogLines.IsValid(Logs);
 
     readonly LeaseReference ILeaseVerbItem<RescheduleItem>.Lease => Lease;
@@ -46,6 +49,11 @@ public ref struct RescheduleItem : ILeaseVerbItem<RescheduleItem>
         writer.WriteRawOrNil(FollowUps);
         if (record.BeginOptional(!Logs.IsEmpty))
             writer.WriteRaw(Logs);
+        if (!record.BeginOptional(FirstUnread is not null))
+            return;
+        writer.WriteArrayHeader(FirstUnread!.Count);
+        foreach (MessagePosition position in FirstUnread)
+            position.Write(writer);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out RescheduleItem item)
@@ -61,6 +69,7 @@ public ref struct RescheduleItem : ILeaseVerbItem<RescheduleItem>
             && reader.TryReadInt32OrNil(0, JobLimits.MaxPriority, out item.Priority)
             && FollowUp.TryReadAll(ref reader, out item.FollowUps)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out item.Logs))
+            && (reader.TryReadAbsent(ref rest) || MessagePosition.TryReadAll(ref reader, out item.FirstUnread))
             && reader.TryEndRecord(rest);
     }
 }

@@ -198,6 +198,7 @@ public static class JobReplies
             Number(reply, JsonNames.Revision, job.Revision, fields);
         Time(reply, JsonNames.CreatedAt, job.CreatedAtMs, fields);
         Time(reply, JsonNames.RunAt, job.RunAtMs, fields);
+        WriteAwaitedMessage(reply, job.AwaitMessage, fields);
         if (job.ExpiresAtMs is { } expires)
             Time(reply, JsonNames.ExpiresAt, expires, fields);
         if (job.StartedAtMs is { } started)
@@ -518,5 +519,15 @@ public static class JobReplies
     {
         if (TryName(reply, name, fields))
             reply.Time(unixMs);
+    }
+
+    private static void WriteAwaitedMessage(ReplyWriter reply, MessagePosition? message, JobFields? fields)
+    {
+        if (message is null || !TryName(reply, JsonNames.AwaitMessage, fields))
+            return;
+        reply.BeginObject();
+        reply.Member("name"u8, message.Name);
+        reply.Member("index"u8, message.Index);
+        reply.EndObject();
     }
 }

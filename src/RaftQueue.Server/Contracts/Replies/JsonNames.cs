@@ -23,6 +23,7 @@ internal static class JsonNames
     public static readonly JsonName ExpiresAt = new("expiresAt");
     public static readonly JsonName External = new("external");
     public static readonly JsonName CompletedBy = new("completedBy");
+    public static readonly JsonName AwaitMessage = new("awaitMessage");
     public static readonly JsonName Failures = new("failures");
     public static readonly JsonName Fence = new("fence");
     public static readonly JsonName FinishedAt = new("finishedAt");

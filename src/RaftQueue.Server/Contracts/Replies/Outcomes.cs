@@ -132,6 +132,10 @@ internal static class Outcomes
             {
                 IsFinal = true,
             },
+            ResultCode.MailboxFull => new Problem(
+                ProblemCode.PayloadTooLarge,
+                "A job holds at most 1,000 messages and 4 MiB. To make room, its handler must receive them and reschedule it."
+            ),
             ResultCode.TooManyQueues => new Problem(ProblemCode.TooManyQueues, "The maximum number of queues has been reached."),
             ResultCode.QueueQuotaExceeded => new Problem(
                 ProblemCode.QuotaExceeded,

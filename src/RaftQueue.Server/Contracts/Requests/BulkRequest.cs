@@ -22,6 +22,7 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
         "payloadContains",
         "errorContains",
         "parent",
+        "tree",
         "id"
     );
     private static readonly Fields Actions = new("cancel", "retry", "delete", "move");
@@ -67,13 +68,17 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
         _searchesPayloads = filter.SearchesPayloads;
         if (action == BulkAction.Retry && filter.Retrying == true)
             action = BulkAction.RetryNow;
-        if (filter.IsEmpty && !_all)
+        if (_filter.Tree is not null && action != BulkAction.Cancel)
+            _errors.AddAt("/filter/tree", "Is only allowed with \"action\": \"cancel\".");
+        if (filter.IsEmpty && _filter.Tree is null && !_all)
             _errors.Add("filter", "Must have at least one criterion. To select all jobs in all queues, set \"all\": true.");
         if (filter.Retrying == true && !filter.AllowsState(JobState.Scheduled))
             _errors.Add("filter", "Can never match, because a retrying job is always scheduled. Omit the state.");
         else if (!CanMatch(action, filter))
             _errors.Add("filter", $"Can never match. {ScopeOf(action)}");
-        Change = new BulkChange(scratch.Command, key, action, filter, _to);
+        Change = _filter.Tree is { } root
+            ? new BulkChange(scratch.Command, key, root, filter)
+            : new BulkChange(scratch.Command, key, action, filter, _to);
     }
 
     private static bool CanMatch(BulkAction action, JobFilter filter)

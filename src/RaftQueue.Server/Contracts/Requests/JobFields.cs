@@ -34,6 +34,7 @@ public sealed class JobFields
         JsonNames.Revision,
         JsonNames.CreatedAt,
         JsonNames.RunAt,
+        JsonNames.AwaitMessage,
         JsonNames.ExpiresAt,
         JsonNames.StartedAt,
         JsonNames.FinishedAt,

@@ -23,6 +23,7 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
         "payloadContains",
         "errorContains",
         "parent",
+        "tree",
     ];
 
     private static readonly Fields States = new([
@@ -44,6 +45,9 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
 
     /// <summary>The queue that the filter selects, or empty for all queues.</summary>
     public byte[] Queue { get; private set; } = [];
+
+    /// <summary>The job whose tree is selected, if any. It is not part of <see cref="ToFilter"/>.</summary>
+    public JobId? Tree { get; private set; }
 
     /// <summary>
     /// True to select only jobs that are waiting for a retry after a failed attempt, false to exclude them, or null to select
@@ -88,6 +92,9 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
             case "parent":
                 _parent = JobId.TryParse(text, out JobId parent) ? parent : null;
                 return _parent is null ? "Is not a job id." : null;
+            case "tree":
+                Tree = JobId.TryParse(text, out JobId root) ? root : null;
+                return Tree is null ? "Is not a job id." : null;
             case "createdAfter":
                 return FieldReading.CheckTime(text, out _createdAfterMs);
             case "createdBefore":

@@ -8,7 +8,8 @@ import { sectionsOf } from './state.js';
 /** The second group matches a name that is not valid JSON, for example because the reason was truncated. */
 const sleepReason = new RegExp(`^Sleeping: (?:(${stringPattern})|"(.*?)"?)$`, 's');
 
-export const endedInSleep = (attempt) => sleepReason.test(attempt?.reason ?? '');
+/** A receive is a sleep that a message ends early. */
+export const endedInSleep = (attempt) => /^(?:Sleeping|Receiving): "/.test(attempt?.reason ?? '');
 
 /** Returns the name of the job's current sleep and its end in Unix milliseconds, or null if the job is not sleeping. */
 export function currentSleepOf(job) {
@@ -32,6 +33,10 @@ export function CurrentSleep({ job }) {
 
 /** Returns the confirmation for running a job before its sleep has ended, or null if none is needed. */
 export function earlyRunQuestion(job) {
+  if (job.awaitMessage) {
+    const text = 'This does not end the wait. The job will wait for its message again, unless its handler has changed.';
+    return { title: 'Run this waiting job?', text, yes: 'Run anyway' };
+  }
   const sleep = currentSleepOf(job);
   if (!sleep || sleep.end <= Date.now()) return null;
   return {

@@ -23,6 +23,7 @@ const entryChecks = {
   attempts: Number.isInteger,
   sleeps: (end) => typeof end === 'number' && !Number.isNaN(new Date(end).getTime()),
   waits: (wait) => Number.isInteger(wait?.first) && Number.isInteger(wait.count),
+  receives: (receive) => typeof receive?.message === 'string',
   failures: (failure) => typeof failure?.type === 'string' && typeof failure.message === 'string',
 };
 const isSection = ([name, entries]) =>
@@ -33,7 +34,7 @@ const isSection = ([name, entries]) =>
  * JSON text for steps, cursors and failures, a count for attempts, and the end in Unix milliseconds for sleeps. For a wait, it is
  * the dependencies, or null if the wait is for no jobs.
  *
- * @returns {Record<'steps' | 'cursors' | 'failures' | 'attempts' | 'sleeps' | 'waits', any[]> | null}
+ * @returns {Record<'steps' | 'cursors' | 'failures' | 'attempts' | 'sleeps' | 'receives' | 'waits', any[]> | null}
  */
 export function sectionsOf({ resumeState, dependencies = [] }) {
   const state = JSON.parse(resumeState ?? 'null');
@@ -46,6 +47,7 @@ export function sectionsOf({ resumeState, dependencies = [] }) {
     failures: entriesAsText('failures'),
     attempts: Object.entries(state.attempts ?? {}),
     sleeps: Object.entries(state.sleeps ?? {}),
+    receives: Object.entries(state.receives ?? {}),
     waits: Object.entries(state.waits ?? {}).map(([name, { first, count }]) => [
       name,
       count === 0 ? null : dependencies.slice(first, first + count),
@@ -88,6 +90,7 @@ export function ResumeState({ job, path, refresh }) {
             rows=${sections.attempts.map(([name, failures]) => [name, plural(failures, 'failed attempt')])} />
           <${Section} title="Cursors" rows=${values(sections.cursors)} />
           <${Section} title="Sleeps" rows=${sections.sleeps.map(([name, end]) => [name, `until ${dateTime(end)}`])} />
+          <${Section} title="Receives" rows=${sections.receives.map(([name, receive]) => [name, outcomeOf(receive)])} />
           <${Section} title="Waits" rows=${sections.waits.map(([name, jobs]) => [name, summaryOf(jobs)])} />`
           : html`<pre tabindex="0" aria-label="Resume state as JSON">${pretty(job.resumeState)}</pre>`
       }
@@ -106,6 +109,9 @@ function failureOf(name, json) {
   return html`${type}: ${message}${details && html`<div><${Value} name=${name} json=${details} /></div>`}`;
 }
 
+const outcomeOf = ({ message, index, timedOut }) =>
+  index === undefined ? `${message}: ${timedOut ? 'timed out' : 'waiting'}` : `${message} #${index}`;
+
 function summaryOf(jobs) {
   if (jobs === null) return 'No jobs';
   if (jobs.length === 0) return 'Its jobs are no longer dependencies of this job.';
@@ -117,7 +123,7 @@ const Section = ({ title, rows }) =>
   rows.length > 0 &&
   html`<h3>${title}</h3><dl>${rows.map(([name, value]) => html`<div key=${name}><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>`;
 
-function Value({ name, json }) {
+export function Value({ name, json }) {
   if (json === 'null') return html`<span class="quiet">no value</span>`;
   if (json.length <= maxInlineLength) return html`<code>${json}</code>`;
   return html`<details><summary class="clip"><code>${json.slice(0, 4 * maxInlineLength)}</code></summary><pre tabindex="0"

@@ -2,15 +2,18 @@
 import { html, useMemo, useState } from '../lib/preact.js';
 import { change, get, useLive } from '../api.js';
 import { to } from '../address.js';
+import { CancelTree, mayHaveTree } from '../flow/cancel-tree.js';
 import { FlowSummary, JobLinks, relativesOf, useFlowOfJob } from '../flow/parts.js';
 import { attemptOfLimit, count, dateTime, duration, errorSummary, headline, plural, shortId } from '../format.js';
 import { Explanation } from '../history/lost-jobs.js';
 import { Timeline } from '../history/timeline.js';
 import { JobLog, ReleaseNotice, useJobLog } from '../job-log.js';
 import { parseJob, pretty } from '../json.js';
+import { Operation } from '../operation.js';
 import { Action, Copyable, Failure, Heading, State, Time, deadReasons, breakable } from '../parts.js';
 import { PayloadForm } from '../payload-form.js';
 import { ExternalButtons } from '../resume/external.js';
+import { AwaitedMessage, Messages } from '../resume/messages.js';
 import { CurrentSleep, earlyRunQuestion } from '../resume/sleep.js';
 import { ResumeState } from '../resume/state.js';
 import { CurrentWait, openWaitOf } from '../resume/waits.js';
@@ -27,6 +30,7 @@ export function Job({ id }) {
   const { data: job, error, refresh } = useLive(path, 1000, readJob);
   const flow = useFlowOfJob(id, job?.state);
   const [editedState, setEditedState] = useState(null);
+  const [operation, setOperation] = useState(null);
   const isEditing = editedState !== null;
   if (!job) return html`<${Heading} title="Job" /><${Failure} error=${error} />`;
   const close = async () => {
@@ -58,12 +62,19 @@ export function Job({ id }) {
     <${Heading} title=${describeCall(job)?.name || (job.type ?? 'Job')}>
       ${mayComplete && html`<${ExternalButtons} key=${job.id} job=${job} path=${path} refresh=${refresh} />`}
       ${may('operate') && !error && !isEditing && html`<${Buttons} job=${job} path=${path} refresh=${refresh} />`}
+      ${may('operate') && !error && mayHaveTree(job, flow.data) && html`<${CancelTree} id=${job.id} started=${setOperation} />`}
     <//>
+    ${
+      operation &&
+      html`<${Operation} key=${operation} id=${operation} done="cancelled" finished=${refresh}
+      close=${() => setOperation(null)} />`
+    }
     <${Failure} error=${error} />
     <${LastFailure} job=${job} />
     ${isDead && payload}
     <${CurrentWait} job=${job} flow=${flow.data} />
     <${CurrentSleep} job=${job} />
+    <${AwaitedMessage} job=${job} />
     <${FlowSummary} job=${job} flow=${flow} refresh=${refresh} />
     <${ReleaseNotice} job=${job} />
     <${TimelineAndLog} key=${job.id} job=${job} path=${path} />
@@ -71,6 +82,7 @@ export function Job({ id }) {
       <${Facts} job=${job} flow=${flow.data} />
       <div>
         ${!isDead && payload}
+        <${Messages} path=${path} />
         <${ResumeState} job=${job} path=${path} refresh=${refresh} />
         ${job.progress && html`<${Content} title="Progress" json=${job.progress} />`}
         ${job.result && job.result !== '""' && html`<${Content} title="Result" json=${job.result} />`}

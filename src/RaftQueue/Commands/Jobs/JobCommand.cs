@@ -65,6 +65,8 @@ internal static class JobCommand
             )
         );
         command.Add(JobCompleteCommand.Build());
+        command.Add(JobMessageCommands.BuildSend());
+        command.Add(JobMessageCommands.BuildList());
         return command;
     }
 
@@ -204,6 +206,7 @@ internal static class JobCommand
             ("finished", Times.Text(job.FinishedAt)),
             ("completed", job.CompletedBy is null ? null : $"by {job.CompletedBy}"),
             ("group", job.Group),
+            ("waits for", job.AwaitMessage is { } message ? $"the message {message.Name} until {Times.Text(job.RunAt)}" : null),
             ("waits for", job is { External: true, State: JobState.Blocked } ? AwaitedEvent(job) : null),
             ("waits for", FormatIds(job.Dependencies.Where(other => IsAwaited(job, other)).Select(other => other.Id))),
             ("waited for", FormatIds(job.Dependencies.Where(other => !IsAwaited(job, other)).Select(other => other.Id))),

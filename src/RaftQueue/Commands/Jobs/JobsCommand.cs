@@ -42,6 +42,11 @@ internal sealed class JobsCommand
         Description = "Only the follow-up jobs, children and events that this job created.",
         HelpName = "ID",
     };
+    private readonly Option<string?> _tree = new("--tree")
+    {
+        Description = "Only this job, the children of its waits at any depth, and their events.",
+        HelpName = "ID",
+    };
     private readonly Option<string?> _worker = new("--worker")
     {
         Description = "Only jobs whose current or last lease belongs to this worker.",
@@ -92,7 +97,7 @@ internal sealed class JobsCommand
             DefaultValueFactory = _ => 100,
         };
         var newest = new Option<bool>("--newest") { Description = "List the newest jobs first." };
-        Symbol[] symbols = [.. listing.Symbols, listing._holdsLimit, newest, limit];
+        Symbol[] symbols = [.. listing.Symbols, listing._tree, listing._holdsLimit, newest, limit];
         Command command = ClientCommand.Build("jobs", "List jobs, oldest first.", symbols, run =>
             listing.ListAsync(run, run.Parsed.GetValue(newest), run.Parsed.GetValue(limit))
         );
@@ -120,7 +125,10 @@ internal sealed class JobsCommand
             HelpName = "QUEUE",
             Required = true,
         };
-        Symbol[] own = action == BulkAction.Move ? [all, to] : [all];
+        Symbol[] own =
+            action == BulkAction.Move ? [all, to]
+            : action == BulkAction.Cancel ? [all, chosen._tree]
+            : [all];
         return ClientCommand.Build(name, description, [.. chosen.Symbols, .. own], async run =>
         {
             bool isAll = run.Parsed.GetValue(all);
@@ -193,6 +201,7 @@ internal sealed class JobsCommand
         Add(parsed.GetValue(_group), _group, value => filter with { Group = value });
         Add(parsed.GetValue(_uniqueKey), _uniqueKey, value => filter with { UniqueKey = value });
         Add(parsed.GetValue(_parent), _parent, value => filter with { Parent = value });
+        Add(parsed.GetValue(_tree), _tree, value => filter with { Tree = value });
         Add(parsed.GetValue(_worker), _worker, value => filter with { Worker = value });
         Add(parsed.GetValue(_payload), _payload, value => filter with { PayloadContains = value });
         Add(parsed.GetValue(_error), _error, value => filter with { ErrorContains = value });

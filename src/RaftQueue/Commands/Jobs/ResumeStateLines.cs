@@ -49,7 +49,7 @@ internal static class ResumeStateLines
             : [(section.Name, $"{lines.Length - MaxEntries} more (--json shows all)"), .. lines[^MaxEntries..]];
     }
 
-    private static string Abbreviate(string json) =>
+    public static string Abbreviate(string json) =>
         json.Length <= MaxValueLength ? json : $"{ResumeDocument.Truncate(json, MaxValueLength)}… (--json shows all)";
 
     private static (string Name, string? Value) Line(string kind, JsonProperty entry) =>
@@ -63,8 +63,14 @@ internal static class ResumeStateLines
                 "sleep",
                 $"{entry.Name}, until {Times.Text(DateTimeOffset.UnixEpoch.AddMilliseconds(entry.Value.GetDouble()))}"
             ),
+            "receives" => ("receive", $"{entry.Name}, for {entry.Value.GetProperty("message")}: {OutcomeOf(entry.Value)}"),
             "attempts" => ("retrying", $"{entry.Name}, after {Words.Count(entry.Value.GetInt64(), "failed attempt")}"),
             "failures" => ("failed", $"{entry.Name}: {entry.Value.GetProperty("type")}: {entry.Value.GetProperty("message")}"),
             _ => throw new FormatException($"The client libraries do not write {kind}."),
         };
+
+    private static string OutcomeOf(JsonElement receive) =>
+        receive.TryGetProperty("index", out JsonElement index) ? $"message {index}"
+        : receive.TryGetProperty("timedOut", out _) ? "timed out"
+        : "waiting";
 }

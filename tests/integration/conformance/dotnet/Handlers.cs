@@ -19,8 +19,11 @@ internal sealed record Script(
     int Steps = 0,
     int StepBytes = 0,
     int? ResultBytes = null,
-    int? ThenBytes = null
+    int? ThenBytes = null,
+    Receive[]? Receives = null
 );
+
+internal sealed record Receive(string Message, long? TimeoutMs);
 
 internal sealed class TaskHandler(ILogger<TaskHandler> logger) : ScriptHandler("task", logger);
 
@@ -82,6 +85,8 @@ internal abstract class ScriptHandler(string name, ILogger logger) : IJobHandler
             log(job.Log);
         for (int i = 0; i < job.Steps; i++)
             await context.StepAsync($"step-{i}", () => Task.FromResult(new string('x', job.StepBytes)));
+        foreach ((int call, Receive receive) in (job.Receives ?? []).Index())
+            await ReceiveAsync(context, call, receive);
         if (job.Starve)
             Starve(job.Gate!, context.Job.Id);
         try
@@ -111,6 +116,23 @@ internal abstract class ScriptHandler(string name, ILogger logger) : IJobHandler
             _ when job.ResultBytes is { } bytes => JobOutcome.Done(JsonText.FromString(new string('x', bytes))),
             _ => JobOutcome.Done(JsonText.From(new { context.Fence })),
         };
+    }
+
+    private static async Task ReceiveAsync(JobContext context, int call, Receive receive)
+    {
+        var timeout = TimeSpan.FromMilliseconds(receive.TimeoutMs ?? Timeout.Infinite);
+        JobMessage<JsonElement>? received = await context.ReceiveAsync<JsonElement>($"receive-{call}", receive.Message, timeout);
+        object[]? message = received is null ? null : [received.Index, received.Payload];
+        Events.Print(
+            new
+            {
+                Event = "received",
+                context.Job.Id,
+                context.Job.Runs,
+                call,
+                message,
+            }
+        );
     }
 
     /// <summary>The pool adds threads far too slowly to get past this many blocking work items.</summary>

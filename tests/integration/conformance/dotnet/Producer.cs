@@ -29,8 +29,15 @@ internal static class Producer
         };
         try
         {
-            EnqueuedJob enqueued = await client.EnqueueAsync(call.Queue, job, new() { IdempotencyKey = call.IdempotencyKey });
-            Events.Print(new Result(call.Name, "enqueued", enqueued.Id, Code: null));
+            string id = call.Message switch
+            {
+                null => (await client.EnqueueAsync(call.Queue, job, new() { IdempotencyKey = call.IdempotencyKey })).Id,
+                (var name, { } to, var key) => (await client.SendAsync(to, name, call.Payload, key)).JobId,
+                var (name, _, key) => (
+                    await client.SendByUniqueKeyAsync(call.Queue, call.UniqueKey!, name, call.Payload, key)
+                ).JobId,
+            };
+            Events.Print(new Result(call.Name, "enqueued", id, Code: null));
         }
         catch (RaftQueueException exception)
         {
@@ -44,8 +51,11 @@ internal static class Producer
         JsonElement Payload,
         int? Priority,
         string? UniqueKey,
-        string? IdempotencyKey
+        string? IdempotencyKey,
+        Message? Message
     );
+
+    private sealed record Message(string Name, string? Id, string? Key);
 
     private sealed record Result(string Name, string Outcome, string? Id, string? Code, string Event = "result");
 }

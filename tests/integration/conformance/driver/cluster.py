@@ -1,5 +1,6 @@
 """A three-node cluster with two shards and tokens, and the driver's own access to its HTTP API."""
 
+import functools
 import http.client
 import itertools
 import json
@@ -25,7 +26,8 @@ class Cluster:
         self._executable = executable
         self._admin_token = secrets.token_hex(16) if with_tokens else None
         members = [{"Id": i + 1, "Http": url, "Peer": f"127.0.0.1:{port + 3 + i}"} for i, url in enumerate(self.urls)]
-        self._nodes = [self._start(executable, directory, member, members) for member in members]
+        self._starts = [functools.partial(self._start, executable, directory, member, members) for member in members]
+        self._nodes = [start() for start in self._starts]
         until("the cluster is ready", self._is_ready)
 
     def _start(self, executable, directory, member, members):
@@ -46,7 +48,7 @@ class Cluster:
         }
         config = directory / f"{name}.json"
         config.write_text(json.dumps({"RaftQueue": settings}))
-        with open(directory / f"{name}.log", "w") as log:
+        with open(directory / f"{name}.log", "a") as log:
             return spawn([executable, "serve", "--config", config], stdout=log, stderr=log)
 
     def _is_ready(self):
@@ -125,3 +127,7 @@ class Cluster:
         time.sleep(0.2)
         self._nodes[0].kill()
         self._nodes[0].wait()
+
+    def restart_first_node(self):
+        self._nodes[0] = self._starts[0]()
+        until("the cluster is ready again", self._is_ready)

@@ -40,11 +40,22 @@ def reporting_errors(call):
         emit("result", name=call["name"], outcome="failed", code=error.code)
 
 
+def start_call(client, call):
+    if not (message := call.get("message")):
+        return client.enqueue(call["queue"], call["payload"], **enqueue_options(call))
+    if "id" in message:
+        return client.send(message["id"], message["name"], call["payload"], key=message.get("key"))
+    return client.send_by_unique_key(call["queue"], call["uniqueKey"], message["name"], call["payload"], key=message.get("key"))
+
+
+def report_stored(call, stored):
+    emit("result", name=call["name"], outcome="enqueued", id=stored.job_id if "message" in call else stored.id)
+
+
 async def produce_with_asyncio(retry_seconds):
     async def enqueue(call):
         with reporting_errors(call):
-            job = await client.enqueue(call["queue"], call["payload"], **enqueue_options(call))
-            emit("result", name=call["name"], outcome="enqueued", id=job.id)
+            report_stored(call, await start_call(client, call))
 
     async with raftqueue.AsyncClient(retry_for=retry_seconds) as client, asyncio.TaskGroup() as tasks:
         while line := await asyncio.to_thread(sys.stdin.readline):
@@ -55,8 +66,7 @@ async def produce_with_asyncio(retry_seconds):
 def produce_with_threads(retry_seconds):
     def enqueue(call):
         with reporting_errors(call):
-            job = client.enqueue(call["queue"], call["payload"], **enqueue_options(call))
-            emit("result", name=call["name"], outcome="enqueued", id=job.id)
+            report_stored(call, start_call(client, call))
 
     with raftqueue.Client(retry_for=retry_seconds) as client, ThreadPoolExecutor(20) as threads:
         for future in [threads.submit(enqueue, call) for line in sys.stdin for call in json.loads(line)]:
@@ -77,6 +87,15 @@ def running(handler, job):
         emit("cancelled", id=job.id)
         if not job.payload.get("ignoreCancellation"):
             raise
+
+
+def receives_of(job):
+    for call, receive in enumerate(job.payload.get("receives", [])):
+        yield call, receive["message"], receive["timeoutMs"] and receive["timeoutMs"] / 1000
+
+
+def report_received(job, call, message):
+    emit("received", id=job.id, runs=job.runs, call=call, message=message and [message.index, message.payload])
 
 
 def is_gate_closed(job):
@@ -116,6 +135,8 @@ async def handle_with_asyncio(handler, job):
     with running(handler, job):
         for index in range(job.payload.get("steps", 0)):
             await job.step_async(f"step-{index}", asyncio.sleep, 0, "x" * job.payload["stepBytes"])
+        for call, message, timeout in receives_of(job):
+            report_received(job, call, await job.receive_async(f"receive-{call}", message, timeout=timeout))
         if "sleepMs" in job.payload:
             await asyncio.sleep(job.payload["sleepMs"] / 1000)
         if job.payload.get("starve"):
@@ -129,6 +150,8 @@ def handle_with_threads(handler, job):
     with running(handler, job):
         for index in range(job.payload.get("steps", 0)):
             job.step(f"step-{index}", lambda: "x" * job.payload["stepBytes"])
+        for call, message, timeout in receives_of(job):
+            report_received(job, call, job.receive(f"receive-{call}", message, timeout=timeout))
         wake_at = time.monotonic() + job.payload.get("sleepMs", 0) / 1000
         while (remaining := wake_at - time.monotonic()) > 0:
             time.sleep(min(remaining, 0.05))

@@ -6,10 +6,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { batchHandler, OutcomeUnknownError, PermanentError, RaftQueue, RequestError, RetryAfterError } from "raftqueue";
 import { emit, programHandlers } from "./interpreter.mjs";
 
-async function enqueue(client, { name, queue, payload, priority, uniqueKey, idempotencyKey }) {
+async function enqueue(client, { name, queue, payload, priority, uniqueKey, idempotencyKey, message }) {
   const unique = uniqueKey && { key: uniqueKey, onConflict: "reject" };
   try {
-    const { id } = await client.enqueue(queue, { type: "task", payload, priority, unique }, { idempotencyKey });
+    const { id } = message
+      ? { id: (await client.send(message.id ?? { queue, uniqueKey }, message.name, payload, message)).job }
+      : await client.enqueue(queue, { type: "task", payload, priority, unique }, { idempotencyKey });
     emit("result", { name, outcome: "enqueued", id });
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;
@@ -39,6 +41,10 @@ async function handle(handler, job) {
   if (payload.progress) job.setProgress(payload.progress);
   if (payload.log) job.log(payload.log);
   for (let i = 0; i < (payload.steps ?? 0); i++) await job.step(`step-${i}`, () => "x".repeat(payload.stepBytes));
+  for (const [call, { message, timeoutMs }] of (payload.receives ?? []).entries()) {
+    const received = await job.receive(`receive-${call}`, message, { timeoutMs });
+    emit("received", { id, runs: job.runs, call, message: received && [received.index, received.payload] });
+  }
   let freeThreads;
   try {
     if (payload.sleepMs) await sleep(payload.sleepMs, undefined, { signal: job.signal });

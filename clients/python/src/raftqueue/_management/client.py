@@ -11,6 +11,7 @@ from .._models import Job, Json, job_fields
 from .._options import encode, strings, timestamp, without_none
 from .._transport import backoff_seconds, path_of
 from .bulk import BulkFilter, DeletionFilter, Operation, filter_json
+from .messages import SentMessage, dump_payload
 from .models import Limit, Queue, Rate, parse_limit, parse_queue
 from .settings import QueueSettings, rate_json, settings_patch, without_nulls
 
@@ -29,6 +30,7 @@ class Management(abc.ABC):
         group: str | None = None,
         unique_key: str | None = None,
         parent: str | None = None,
+        tree: str | None = None,
         created_after: datetime | None = None,
         created_before: datetime | None = None,
         worker: str | None = None,
@@ -44,6 +46,7 @@ class Management(abc.ABC):
             state: A state, or a list of which any must match.
             tags: A job must have all of these.
             parent: The id of the job that created the jobs as its follow-ups, children or events.
+            tree: The id of a job. Selects that job, the children of its waits at any depth, and the events that they created.
             worker: The name of the worker that has, or last had, the job's lease.
             payload_contains, error_contains: A text to search for, ignoring the case of ASCII letters.
             holds_limit: The name of a limit of which the job holds a permit.
@@ -60,6 +63,7 @@ class Management(abc.ABC):
             "group": group,
             "uniqueKey": unique_key,
             "parent": parent,
+            "tree": tree,
             "createdAfter": created_after and timestamp(created_after),
             "createdBefore": created_before and timestamp(created_before),
             "worker": worker,
@@ -78,6 +82,32 @@ class Management(abc.ABC):
         scheduled, ready or running.
         """
         return Job(**job_fields(await self._request("POST", path_of("jobs", job_id) + "/retry")))
+
+    async def cancel_tree(self, job_id: str) -> str:
+        """Starts to cancel a job, the children of its waits at any depth, and their events. Returns the operation's id.
+
+        Once `wait_for_operation` has returned, none of those jobs starts. Follow-up jobs and shared events are not affected.
+        """
+        body = encode({"action": "cancel", "filter": {"tree": job_id}})
+        return str((await self._request("POST", "/v1/jobs/bulk", body))["operation"])
+
+    async def send(self, job_id: str, name: str, payload: object = None, *, key: str | None = None) -> SentMessage:
+        """Preview. Stores a message for a job's handler to `receive`, now or later. It does not wait for the handler.
+
+        Raises `NotFoundError` if the job does not exist. Fails with the code `wrong_state` if the job has succeeded or was
+        cancelled, and with `payload_too_large` if it would hold more than 1,000 messages or 4 MiB.
+
+        Args:
+            payload: A JSON value, a dataclass or a model.
+            key: Identifies the message, such as by a webhook's event id. Only the job's first message with a key is stored.
+        """
+        return await self._send_message(path_of("jobs", job_id), payload, name=name, key=key)
+
+    async def send_by_unique_key(
+        self, queue: str, unique_key: str, name: str, payload: object = None, *, key: str | None = None
+    ) -> SentMessage:
+        """Like `send`, to the job that holds a unique key or, if the key is free, to the newest job that had it."""
+        return await self._send_message(path_of("queues", queue), payload, name=name, key=key, uniqueKey=unique_key)
 
     def list_queues(self) -> AsyncIterator[Queue]:
         """Iterates over all queues, in the order of their names."""
@@ -166,6 +196,10 @@ class Management(abc.ABC):
     async def delete_limit(self, name: str) -> None:
         """Deletes a named limit if it exists."""
         await self._delete(path_of("limits", name), "not_found")
+
+    async def _send_message(self, path: str, payload: object, **fields: object) -> SentMessage:
+        data = await self._request("POST", path + "/messages", encode(without_none({"payload": dump_payload(payload), **fields})))
+        return SentMessage(data["job"], data["index"], data.get("duplicate", False))
 
     async def _delete(self, path: str, missing_code: str) -> None:
         try:

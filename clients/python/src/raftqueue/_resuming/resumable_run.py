@@ -12,6 +12,7 @@ from .cursor import Cursor
 from .events import Events
 from .failures import Failures
 from .names import Names, require_outside_wait
+from .receives import Receives
 from .run_control import Run, RunControl
 from .state import State, StateError
 from .step_calls import StepCalls
@@ -32,6 +33,7 @@ class ResumableRun(RunControl):
         self.suspension = Suspension(self, self._names, self.failures)
         self.steps = Steps(self, StepCalls(self, self._names, self.failures, self.suspension))
         self.waits = Waits(self, self.suspension, self.failures, run.job.dependencies)
+        self.receives = Receives(self, self.suspension, self.failures)
         self.events = Events(self, self.waits.expired_events)
 
     def cursor(self, name: str, initial: _T) -> Cursor[_T]:

@@ -60,6 +60,8 @@ class Run(Protocol):
 
     async def enqueue(self, queue: str, job: bytes) -> Json: ...
 
+    async def read_messages(self, name: str, first_index: int) -> list[Json]: ...
+
 
 class FailedStep(NamedTuple):
     name: str

@@ -104,7 +104,8 @@ class Scope:
     def require_no_cancellation(self) -> None:
         """Verifies that every run would start new work here."""
         if key := self.cancelled:
-            advice = "Use job.with_step_options(timeout=…)" if key.kind == "step" else "Put the timeout inside its function"
+            remedies = {"step": "Use job.with_step_options(timeout=…)", "receive": "Use the receive's own timeout"}
+            advice = remedies.get(key.kind, "Put the timeout inside its function")
             raise StateError(
                 f"The handler cancelled the {key.kind} {key.name!r} and continued, but a later run would repeat it and could "
                 f"take another branch. {advice} instead."

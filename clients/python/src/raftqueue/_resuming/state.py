@@ -8,7 +8,7 @@ from typing import Any, Literal
 from .._models import Json
 from .._options import ENCODING_ERRORS, encode
 
-Kind = Literal["step", "cursor", "wait", "sleep", "failure", "attempt", "order", "hold", "call"]
+Kind = Literal["step", "cursor", "wait", "sleep", "receive", "failure", "attempt", "order", "hold", "call"]
 
 MAX_BYTES = 1 << 20
 
@@ -40,6 +40,15 @@ class State:
     def fields(self) -> Json:
         """The fields of the extend, nack or release that stores this version."""
         return {"resumeState": self.members, "resumeSequence": self.sequence, "progressed": self.has_progressed}
+
+    @property
+    def read_counts(self) -> dict[str, int]:
+        """How many messages of each name all runs have read, which is also the index of the next one."""
+        counts: dict[str, int] = {}
+        for receive in self.members.get("receives", {}).values():
+            if "index" in receive:
+                counts[receive["message"]] = max(counts.get(receive["message"], 0), receive["index"] + 1)
+        return counts
 
     def has(self, kind: Kind, name: str) -> bool:
         return name in self.members.get(_section_of(kind), ())
@@ -144,11 +153,21 @@ def _is_wait(wait: object) -> bool:
     )
 
 
+def _is_receive(receive: object) -> bool:
+    return (
+        isinstance(receive, dict)
+        and isinstance(receive.get("message"), str)
+        and type(receive.get("deadline")) is int
+        and type(receive.get("index", 0)) is int
+    )
+
+
 _SECTIONS: dict[str, Callable[[object], bool]] = {
     "steps": lambda _: True,
     "cursors": lambda _: True,
     "waits": _is_wait,
     "sleeps": lambda end_ms: type(end_ms) is int,
+    "receives": _is_receive,
     "failures": _is_failure,
     "attempts": lambda count: type(count) is int and count > 0,
     "order": lambda rank: type(rank) is int and rank > 0,

@@ -28,7 +28,7 @@ class Steps:
 
     def run(self, name: str, function: Callable[[], Any], result: StepResult, policy: StepPolicy) -> Any:
         control = self._control
-        if _running_loop() is control.run.loop:
+        if running_loop() is control.run.loop:
             control.raise_if_ended()
             control.reject(f"The step {name!r} would block the worker's event loop. Await the method whose name ends in _async.")
         if not control.scope.key and control.run.is_in_other_thread:
@@ -168,7 +168,7 @@ class Steps:
         self._stored_sequence = max(self._stored_sequence, sequence)
 
 
-def _running_loop() -> asyncio.AbstractEventLoop | None:
+def running_loop() -> asyncio.AbstractEventLoop | None:
     try:
         return asyncio.get_running_loop()
     except RuntimeError:

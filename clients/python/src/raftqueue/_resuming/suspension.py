@@ -25,10 +25,12 @@ class Suspension:
 
     Attributes:
         building: The waits whose functions are running.
+        receiving: The receive that is looking for its message, if any.
     """
 
     def __init__(self, control: RunControl, names: Names, failures: Failures) -> None:
         self.building: set[Key] = set()
+        self.receiving: Key | None = None
         self._control, self._names, self._failures = control, names, failures
         self._pending: tuple[Key, Any, Json, str] | None = None
 
@@ -59,7 +61,7 @@ class Suspension:
             if not control.run.skips_sleeps:
                 reason = valid_text(f"Sleeping: {key.quoted}", _MAX_REASON_BYTES)
                 self.start(key, end_ms, {"reason": reason}, f"started for {duration_ms} ms")
-            self._require_alone(key)
+            self.require_alone(key)
             self._failures.mark_continued(key)
             return True
 
@@ -67,7 +69,7 @@ class Suspension:
         control = self._control
         self.require_sequential(key)
         control.raise_if_ended()
-        self._require_alone(key)
+        self.require_alone(key)
         self._pending = key, record, fields, log_text
         if has_seen_suspension.get(None) is not None:
             has_seen_suspension.set(True)
@@ -77,6 +79,8 @@ class Suspension:
     def require_sequential(self, key: Key) -> None:
         """Rejects a call from a branch that is concurrent with the wait or sleep that suspends the run."""
         control = self._control
+        if self.receiving and self.receiving != key and not control.scope.key and not control.is_decided:
+            _reject_concurrent(self.receiving, key)
         if not self._pending or control.error is not None or control.scope.key:
             return
         if not has_seen_suspension.get(False) and not _is_unwinding():
@@ -89,12 +93,13 @@ class Suspension:
             return None
         key, record, fields, log_text = self._pending
         state = control.state
-        if not state.has(*key):
+        if record is not None and not state.has(*key):
             state = self._failures.with_call(self._failures.continued_state(), key).with_entry(key.kind, key.name, record)
-            control.log(key, log_text)
-        return fields | state.fields | ({"delayMs": max(0, record - control.run.now_ms)} if key.kind == "sleep" else {})
+            control.log(Key("wait", key.name) if key.kind == "receive" else key, log_text)
+        end_ms = record["deadline"] if "awaitMessage" in fields else record if key.kind == "sleep" else None
+        return fields | state.fields | ({} if end_ms is None else {"delayMs": max(0, end_ms - control.run.now_ms)})
 
-    def _require_alone(self, key: Key) -> None:
+    def require_alone(self, key: Key) -> None:
         if others := [*self._control.root.unawaited(), *self.building]:
             _reject_concurrent(key, others[0])
 
@@ -115,6 +120,8 @@ def _reject_concurrent(key: Key, other: Key) -> NoReturn:
             "Await the steps first, or make the concurrent branch one step. "
             "To limit a step's duration, use job.with_step_options(timeout=…)."
         )
+    elif "receive" in (key.kind, other.kind):
+        advice = "To wait for one of several messages, give them the same name and different payloads."
     elif key.kind != other.kind:
         advice = "To limit a wait, give its event a timeout: job.create_external(…, expire_after=…)."
     elif key.kind == "sleep":

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any, NoReturn
 
+from .._management.messages import dump_payload
 from .._models import Dependency, Json, LogLine, parse_log
 from .._options import encode, job_json, timestamp, without_none
 from .._outcomes import deciding_error, is_permanent
@@ -34,7 +35,7 @@ class FakeJob(RunningJob):
 
     The payload passes through JSON, as it does in a cluster. Steps and cursors work, and a sleep returns at once. Waits and
     `create_external` raise `RuntimeError`, because they need a `LocalNode`. Middleware does not run, and no node validates the
-    follow-up jobs.
+    follow-up jobs. `messages` has the payloads for `receive` by name. A receive without a message times out at once.
 
     Call the handler inside `with job:` to end the run as a worker does. The block raises the original error of a step that has
     failed the attempt, and rejects a step that was not awaited. `async with job:` also waits for the losers of a race.
@@ -61,6 +62,7 @@ class FakeJob(RunningJob):
         scheduled_for: datetime | None = None,
         dependencies: Sequence[Dependency] = (),
         resume_state: Any = None,
+        messages: Mapping[str, Sequence[object]] | None = None,
     ) -> None:
         now = timestamp(datetime.now(UTC))
         options = {"type": type, "group": group, "tags": tags, "headers": headers, "content_type": content_type}
@@ -82,7 +84,10 @@ class FakeJob(RunningJob):
         }
         super().__init__(json.loads(encode(without_none(data))))
         self.dependencies = list(dependencies)
-        self._local_run = _LocalRun(self)
+        if any(not isinstance(payloads, list | tuple) for payloads in (messages or {}).values()):
+            raise TypeError("messages must have a list of payloads for each name.")
+        dumped = {name: [dump_payload(each) for each in payloads] for name, payloads in (messages or {}).items()}
+        self._local_run = _LocalRun(self, json.loads(encode(dumped)))
         self._run = self._local_run
 
     def __enter__(self) -> "FakeJob":
@@ -151,7 +156,8 @@ class FakeJob(RunningJob):
 class _LocalRun:
     """Takes the worker's place in a run. The state stays in memory."""
 
-    def __init__(self, job: RunningJob) -> None:
+    def __init__(self, job: RunningJob, messages: Json) -> None:
+        self._messages = messages
         self.is_stopping = False
         self.skips_sleeps = True
         self.is_in_other_thread = False  # A test can call its handler in any thread.
@@ -184,6 +190,10 @@ class _LocalRun:
 
     async def store_state(self) -> bool:
         return True
+
+    async def read_messages(self, name: str, first_index: int) -> list[Json]:
+        payloads, sent_at = self._messages.get(name, ()), self.job.raw["createdAt"]
+        return [{"name": name, "index": i, "payload": payloads[i], "sentAt": sent_at} for i in range(first_index, len(payloads))]
 
     async def enqueue(self, queue: str, job: bytes) -> NoReturn:
         # As the run's failure, the error reaches the test instead of counting as one of the step.

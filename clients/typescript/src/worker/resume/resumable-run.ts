@@ -1,9 +1,11 @@
 import { JobInterruptedError } from "../../errors.js";
+import type { ReceiveOptions } from "../../types/messages.js";
 import type { ChildJobs, Cursor, ExternalOptions, StepOptions } from "../../types/steps.js";
 import type { RunningJob } from "../../types/worker.js";
 import { openCursor } from "./cursors.js";
 import { Ending } from "./ending.js";
 import { Events } from "./events.js";
+import { Receives } from "./receives.js";
 import { Resumption, type RunInputs } from "./resumption.js";
 import { Scopes } from "./scopes.js";
 import { describeKey, hasEntries, ResumeState, type Section } from "./state.js";
@@ -17,6 +19,7 @@ interface Parts {
   suspension: Suspension;
   waits: Waits;
   events: Events;
+  receives: Receives;
 }
 
 /** The steps, cursors and waits of one run. It reads the state on first use, because other code may have written it. */
@@ -41,6 +44,12 @@ export class ResumableRun {
 
   get unsaved(): StateWriter["unsaved"] {
     return this.#parts?.run.writer.unsaved;
+  }
+
+  /** The messages that a reschedule drops. The field is omitted if there are none, because an older cluster rejects it. */
+  get readMessages(): { name: string; count: number }[] | undefined {
+    const counts = this.#has("receives") ? [...this.#open().receives.readCounts] : [];
+    return counts.length > 0 ? counts.map(([name, count]) => ({ name, count })) : undefined;
   }
 
   /** Describes the error that has ended the run, and what it means for the job's steps. */
@@ -145,6 +154,10 @@ export class ResumableRun {
     return this.#call(({ suspension }) => suspension.sleep(name, durationMs));
   }
 
+  receive(name: string, messageName: string, options: ReceiveOptions): Promise<any> {
+    return this.#call(({ receives }) => receives.receive(name, messageName, options));
+  }
+
   cursor(name: string, initial: unknown): Cursor<any> {
     return openCursor(this.#open().run, name, initial);
   }
@@ -179,6 +192,12 @@ export class ResumableRun {
     writer ??= this.#ending.orFail(() => new StateWriter(new ResumeState(job.resumeState), keeper));
     const run = new Resumption(this.#inputs, this.#scopes, this.#ending, writer);
     const suspension = new Suspension(run);
-    return (this.#parts = { run, suspension, waits: new Waits(run, suspension), events: new Events(run) });
+    return (this.#parts = {
+      run,
+      suspension,
+      waits: new Waits(run, suspension),
+      events: new Events(run),
+      receives: new Receives(run, suspension),
+    });
   }
 }

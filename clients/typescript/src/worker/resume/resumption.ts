@@ -1,4 +1,5 @@
 import { JobInterruptedError } from "../../errors.js";
+import type { Message } from "../../types/messages.js";
 import type { WorkerContext } from "../context.js";
 import type { LeasedJob } from "../leases.js";
 import type { Ending } from "./ending.js";
@@ -17,6 +18,8 @@ export interface RunInputs {
   signal: AbortSignal;
   /** Returns the cluster's time in Unix milliseconds. A test job has no clock, and skips its sleeps. */
   clusterNow?: () => number;
+  /** Returns the job's messages with a name, from an index on. */
+  readMessages(name: string, from: number): Promise<Message[]>;
   /** Stops waiting for the handler, as if it had thrown `error`. */
   abandon(error: unknown): void;
   /** Writes to the worker's log. */
@@ -98,9 +101,11 @@ export class Resumption {
   rejectConcurrent(key: Key, wait: Key): unknown {
     return this.ending.reject(
       `The handler used ${describeKey(key)} concurrently with ${describeKey(wait)}, which suspends the whole job.`,
-      key.startsWith("step:")
-        ? "Await them in turn, or make a branch of several steps one step. To limit a step's time, set its timeoutMs option."
-        : "Await them in turn, pass one list of children to waitForJobs, or use one external job with several possible " +
+      [key, wait].some((each) => each.startsWith("receive:"))
+        ? "Await them in turn. To wait for one of several messages, give them the same name and different payloads."
+        : key.startsWith("step:")
+          ? "Await them in turn, or make a branch of several steps one step. To limit a step's time, set its timeoutMs option."
+          : "Await them in turn, pass one list of children to waitForJobs, or use one external job with several possible " +
             "results. To limit the wait for an event, set the timeoutMs option of createExternal.",
     );
   }

@@ -3,10 +3,22 @@ import { copyValue } from "../../values.js";
 import { byteLength } from "../../wire.js";
 
 const MAX_BYTES = 1024 * 1024;
-const SECTIONS = ["steps", "cursors", "waits", "sleeps", "failures", "attempts", "order", "holds", "contains", "after"] as const;
+const SECTIONS = [
+  "steps",
+  "cursors",
+  "waits",
+  "sleeps",
+  "failures",
+  "attempts",
+  "order",
+  "holds",
+  "contains",
+  "after",
+  "receives",
+] as const;
 
 export type Section = (typeof SECTIONS)[number];
-export type Kind = "step" | "cursor" | "wait" | "sleep";
+export type Kind = "step" | "cursor" | "wait" | "sleep" | "receive";
 export type Key = `${Kind}:${string}`;
 
 /** The range of a job's dependencies that one wait added. */
@@ -24,6 +36,16 @@ export interface WaitRange {
   error?: string;
   /** Whether the job's log has the end of the wait. */
   logged?: true;
+}
+
+/** A receive, which is still waiting unless it has an index or has timed out. */
+export interface StoredReceive {
+  /** The name of the message. */
+  message: string;
+  /** In Unix milliseconds. */
+  deadline: number;
+  index?: number;
+  timedOut?: true;
 }
 
 /** The final error of a step. */
@@ -182,7 +204,11 @@ export function isState(value: unknown): value is Partial<Record<Section, object
   const hasKeys = all("contains", (keys) => Array.isArray(keys) && keys.every((key) => typeof key === "string"));
   const hasNumbers = (["sleeps", "attempts", "order", "after"] as const).every((section) => all(section, Number.isInteger));
   const hasHolds = all("holds", (hold) => Array.isArray(hold) && hold.length === 2 && hold.every(Number.isInteger));
-  return hasKeys && hasHolds && hasNumbers && all("failures", isFailure) && all("waits", isRange);
+  return hasKeys && hasHolds && hasNumbers && all("failures", isFailure) && all("waits", isRange) && all("receives", isReceive);
+}
+
+function isReceive(value: unknown): boolean {
+  return isObject(value) && typeof value.message === "string" && [value.deadline, value.index ?? 0].every(Number.isInteger);
 }
 
 function isFailure(value: unknown): boolean {

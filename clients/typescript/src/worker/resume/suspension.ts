@@ -28,7 +28,7 @@ export class Suspension {
     return { ...this.#start(resumeState), resumeState, resumeSequence: writer.nextSequence, progressed: state.hasProgressed };
   }
 
-  claim(kind: "wait" | "sleep", name: string): { key: Key; scope: Scope } {
+  claim(kind: "wait" | "sleep" | "receive", name: string): { key: Key; scope: Scope } {
     const { key, scope } = this.#run.claim(kind, name);
     if (!scope.key) return { key, scope };
     throw this.#run.ending.reject(
@@ -64,16 +64,22 @@ export class Suspension {
   }
 
   async suspend(key: Key, plan: () => Promise<Start>): Promise<never> {
-    await this.#alone(key, async () => {
+    await this.suspendIfNeeded(key, plan);
+    throw this.#run.ending.interrupt();
+  }
+
+  /** Like `suspend`, but lets the run continue if `plan` returns nothing. */
+  suspendIfNeeded(key: Key, plan: () => Promise<Start | undefined>): Promise<void> {
+    return this.#alone(key, async () => {
       const start = await plan();
       this.requireActive();
+      if (!start) return;
       this.#start = (state) => {
         this.#run.failures.numberCall(key, state);
         return start(state);
       };
       this.#run.ending.begin(new JobInterruptedError("waiting"));
     });
-    throw this.#run.ending.interrupt();
   }
 
   /** Runs `action` once the overtaken steps have ended, and rejects the job if anything else is concurrent with it. */

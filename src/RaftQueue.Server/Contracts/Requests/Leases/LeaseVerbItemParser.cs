@@ -41,7 +41,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             "progressed",
             "then",
             "dependsOn",
-            "onDependencyFailure"
+            "onDependencyFailure",
+            "awaitMessage"
         ),
         [LeaseVerb.Reschedule] = new(
             "token",
@@ -53,7 +54,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             "contentType",
             "priority",
             "then",
-            "logs"
+            "logs",
+            "readMessages"
         ),
     };
 
@@ -197,13 +199,22 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
                 _logs ??= new LogParser();
                 draft.Update.Logs = _logs.Read(ref reader);
                 break;
-            case "priority":
-                draft.Update.Job.Priority = (int?)FieldReading.Integer(ref reader, _values, name, 0, JobLimits.MaxPriority);
-                break;
             default:
-                ReadPayload(ref reader, ref draft, name);
+                ReadNextRunField(ref reader, ref draft, name);
                 break;
         }
+    }
+
+    private void ReadNextRunField(scoped ref ValueReader reader, ref Draft draft, string name)
+    {
+        if (name == "priority")
+            draft.Update.Job.Priority = (int?)FieldReading.Integer(ref reader, _values, name, 0, JobLimits.MaxPriority);
+        else if (name == "awaitMessage")
+            draft.Update.AwaitMessage = MessagePositionParser.ReadAwaited(ref reader, _values, name);
+        else if (name == "readMessages")
+            draft.Update.FirstUnread = MessagePositionParser.ReadCounts(ref reader, _values, name);
+        else
+            ReadPayload(ref reader, ref draft, name);
     }
 
     private static void SetFlag(ref LeaseUpdate update, string name, bool value)
@@ -279,6 +290,10 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             _values.Add("resumeSequence", "Is only allowed with resumeState.");
         if (draft.Update.Resume is { Progressed: true, IsEmpty: true })
             _values.Add("progressed", "Is only allowed with resumeState.");
+        if (draft.Update is { AwaitMessage: not null, Job.DelayMs: null })
+            _values.Add("delayMs", "Is required with awaitMessage, as the timeout of the wait.");
+        if (draft.Update is { AwaitMessage: not null, DependsOn.IsEmpty: false })
+            _values.Add("awaitMessage", "awaitMessage and dependsOn are mutually exclusive.");
         switch (verb)
         {
             case LeaseVerb.Extend when draft.Update.LeaseMs is null && !_values.Any:

@@ -20,11 +20,18 @@ internal static class LongJobEndpoints
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
         routes.MapPost("/v1/jobs/{id}/complete", server.Handle(AccessPolicy.Complete, WorkLane.Finishing, CompleteAsync));
 
-    private static async Task<Problem?> CompleteAsync(RequestContext context)
+    /// <summary>
+    /// Events and messages can be as frequent as enqueues, so only those that rely on another role are audited.
+    /// </summary>
+    public static void AuditUnlessCompleter(RequestContext context)
     {
-        // Events can be as frequent as enqueues, so only those that rely on the operate or admin role are audited.
         if (context.Caller != Caller.Anonymous && !context.Caller.Roles.HasFlag(Roles.Complete))
             context.Audit = new RequestAudit(context, AccessPolicy.Operate, ClientProtocol.Api);
+    }
+
+    private static async Task<Problem?> CompleteAsync(RequestContext context)
+    {
+        AuditUnlessCompleter(context);
         bool hasBody = RequestContext.HasBody(context.Http);
         if ((hasBody ? await context.ReceiveAsync() : context.RejectQuery()) is { } receiveError)
             return receiveError;

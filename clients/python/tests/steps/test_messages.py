@@ -1,0 +1,54 @@
+"""The conformance suite has the rules for messages. These tests cover types, the test tools, rejected patterns and trees."""
+
+import asyncio
+from dataclasses import dataclass
+from datetime import date
+
+import raftqueue
+from raftqueue.testing import FakeJob
+from tests.support import Case
+
+
+@dataclass
+class Payment:
+    day: date
+
+
+class MessageTests(Case):
+    async def test_a_fake_job_receives_typed_messages_and_then_times_out(self):
+        payment = Payment(date(2030, 1, 2))
+        job = FakeJob(messages={"paid": [payment], "other": [7]})
+        self.assertEqual((await job.receive_async("first", "paid", timeout=60, payload_type=Payment)).payload, payment)
+        self.assertIsNone(await job.receive_async("second", "paid", timeout=60))
+        with self.assertRaisesRegex(raftqueue.PermanentError, "cannot be read as"):
+            await job.receive_async("third", "other", timeout=60, payload_type=Payment)
+
+    async def test_concurrent_and_nested_receives_are_rejected_even_if_their_messages_exist(self):
+        def receive(job, name):
+            return job.receive_async(name, "paid", timeout=60)
+
+        for handler in (
+            lambda job: asyncio.gather(receive(job, "a"), receive(job, "b")),
+            lambda job: asyncio.gather(receive(job, "a"), job.step_async("b", int)),
+            lambda job: job.step_async("b", receive, job, "a"),
+            lambda job: job.receive("a", "paid", timeout=60),
+        ):
+            with self.assertRaisesRegex(raftqueue.PermanentError, "The receive 'a'"):
+                async with FakeJob(messages={"paid": [1, 2]}) as job:
+                    await handler(job)
+
+    async def test_dataclasses_are_also_converted_inside_containers(self):
+        payments = {"card": [Payment(date.min)]}
+        async with FakeJob(messages={"paid": [payments]}) as job:
+            message = await job.receive_async("first", "paid", timeout=60, payload_type=dict[str, list[Payment]])
+        self.assertEqual(message.payload, payments)
+
+    async def test_a_repeated_key_is_a_duplicate(self):
+        job = await self.client.enqueue(self.queue)
+        sent = [await self.client.send(job.id, "paid", Payment(date.min), key="k") for _ in range(2)]
+        self.assertEqual(sent, [raftqueue.SentMessage(job.id, 0, duplicate) for duplicate in (False, True)])
+
+    async def test_a_tree_is_listed_and_cancelled(self):
+        root, _ = [await self.client.enqueue(self.queue) for _ in range(2)]
+        self.assertEqual((await self.client.wait_for_operation(await self.client.cancel_tree(root.id))).changed, 1)
+        self.assertEqual([job.state async for job in self.client.list_jobs(tree=root.id)], ["cancelled"])

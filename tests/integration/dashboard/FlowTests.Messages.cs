@@ -1,0 +1,67 @@
+using System.Text.Json;
+using Microsoft.Playwright;
+using static Microsoft.Playwright.Assertions;
+
+namespace RaftQueue.Dashboard.Tests;
+
+public sealed partial class FlowTests
+{
+    [Fact]
+    public async Task AJobShowsItsMessagesAndTheOneThatItAwaits()
+    {
+        JsonElement id = (await cluster.PostAsync("v1/queues/receiving/jobs", """{"type":"Order"}""")).GetProperty("id");
+        await cluster.PostAsync($"v1/jobs/{id}/messages", """{"name":"paid","payload":{"receipt":12345678901234567890}}""");
+        await ReleaseNextAsync(
+            "receiving",
+            """
+            "delayMs":604800000,"reason":"Receiving: \"shipped\"","awaitMessage":{"name":"shipped","index":0},"resumeState":
+            {"receives":{"payment":{"message":"paid","deadline":1,"index":0},"parcel":{"message":"shipped","deadline":1}}}
+            """
+        );
+        await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", async page =>
+        {
+            ILocator awaited = page.GetByRole(AriaRole.Region, new() { Name = "Awaited message" });
+            ILocator messages = page.GetByRole(AriaRole.Region, new() { Name = "Messages" });
+            await Expect(awaited).ToContainTextAsync("Waiting for a message shipped");
+            await Expect(awaited).ToContainTextAsync("It times out in 6 d");
+            await Expect(messages).ToContainTextAsync("12345678901234567890");
+            await SaveAsync(page, "waiting-for-message");
+            await AssertAccessibleAsync(page, 1280);
+
+            await cluster.PostAsync($"v1/jobs/{id}/messages", """{"name":"shipped"}""");
+            await Expect(awaited).ToHaveCountAsync(0);
+            await Expect(messages.GetByRole(AriaRole.Term)).ToContainTextAsync(["paid #0", "shipped #0"]);
+        });
+    }
+
+    [Fact]
+    public async Task CancellingATreeCountsItsJobsFirst()
+    {
+        JsonElement id = (await cluster.PostAsync("v1/queues/trees/jobs", """{"type":"Import"}""")).GetProperty("id");
+        for (int i = 0; i < 2; i++)
+        {
+            await ReleaseNextAsync(
+                "trees",
+                """
+                "then":[{"queue":"trees","ref":"a"},{"queue":"trees","ref":"b"}],"dependsOn":["#a","#b"]
+                """
+            );
+        }
+
+        await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", async page =>
+        {
+            await page.GetByRole(AriaRole.Button, new() { Name = "Cancel with children" }).ClickAsync();
+            await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("Cancel 5 jobs?");
+            await SaveAsync(page, "cancel-tree");
+            await page.GetByRole(AriaRole.Button, new() { Name = "Cancel jobs" }).ClickAsync();
+            await Expect(page.GetByText("5 jobs cancelled.")).ToBeVisibleAsync();
+        });
+    }
+
+    private async Task ReleaseNextAsync(string queue, string members)
+    {
+        JsonElement job = (await cluster.PostAsync("v1/leases", $$"""{"queues":["{{queue}}"]}""")).GetProperty("jobs")[0];
+        JsonElement token = job.GetProperty("lease").GetProperty("token");
+        await cluster.PostAsync("v1/leases/release", $$"""{"releases":[{"token":"{{token}}",{{members}}}]}""");
+    }
+}

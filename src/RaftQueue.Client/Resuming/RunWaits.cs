@@ -16,11 +16,14 @@ internal sealed partial class RunWaits(ResumableRun run)
         {
             run.RequireCluster();
             StoredWait? stored = run.Document.Waits.GetOrDefault(name);
+            // A function that lists the children may return others by now, so it is never called again. A wait that began with a
+            // function has no digest, even if the handler now passes a list.
             if (stored is not null && (!isCompared || stored.Digest is null))
                 return await ReadAsync(name, stored, isEvent: false).ConfigureAwait(false);
             (NewJob[] jobs, string? digest) = await ListAsync(call, list, isCompared).ConfigureAwait(false);
             if (stored is not null)
             {
+                // Results are matched by position, so a different list would receive the results of the wrong children.
                 return stored.Digest == digest
                     ? await ReadAsync(name, stored, isEvent: false).ConfigureAwait(false)
                     : throw run.Reject(
@@ -29,6 +32,7 @@ internal sealed partial class RunWaits(ResumableRun run)
                     );
             }
 
+            // Middleware runs after the digest, because headers such as a trace's id differ in each run.
             for (int i = 0; i < jobs.Length; i++)
             {
                 NewJob child = await run.Client.PrepareAsync(jobs[i]).ConfigureAwait(false);
@@ -38,6 +42,7 @@ internal sealed partial class RunWaits(ResumableRun run)
             stored = new StoredWait(run.Job.Dependencies.Count, jobs.Length, digest, FollowUps: call.FollowUps);
             await BeginAsync(call, new JobWait(name, [.. jobs.Select(child => "#" + child.Ref)], onFailure, stored), jobs)
                 .ConfigureAwait(false);
+            // The handler sees this result only if there are no children. Otherwise, the call has suspended the job.
             return [];
         });
 
@@ -69,9 +74,11 @@ internal sealed partial class RunWaits(ResumableRun run)
         {
             bool isNew = !run.Document.Sleeps.TryGet(name, out long endMs);
             long durationMs = (long)duration.TotalMilliseconds;
+            // A job can run before its sleep has ended, as after a manual retry. It then sleeps until the stored end.
             if (isNew ? durationMs <= 0 : endMs <= run.ClusterTimeMs)
                 return null;
             await DrainAsync(call).ConfigureAwait(false);
+            // A unit test skips the sleep.
             if (!run.HasCluster)
                 return null;
             lock (run.Lock)
@@ -139,6 +146,7 @@ internal sealed partial class RunWaits(ResumableRun run)
             run.ThrowIfDecided();
             if (wait.DependsOn.Count == 0)
             {
+                // A later run might list children. Storing the empty wait keeps that run on the branch that this one takes.
                 ResumeDocument numbered = run.Failures.NumberCall(DocumentWith(wait.Name, wait.Stored), call.Key);
                 run.RecordBranch(run.Failures.MarkContinued(numbered), subject);
                 return;
@@ -163,12 +171,15 @@ internal sealed partial class RunWaits(ResumableRun run)
     private async Task<JobDependency[]> ReadAsync(string name, StoredWait wait, bool isEvent)
     {
         JobDependency[] jobs = [.. run.Job.Dependencies.Skip(wait.First).Take(wait.Count)];
+        // A lease has room for only some of the results.
         if (jobs.Any(job => job.ResultOmitted))
         {
             IAsyncEnumerable<JobDependency> all = run.Client.ListDependenciesAsync(run.Job.Id, run.HandlerToken);
             jobs = await all.Skip(wait.First).Take(wait.Count).ToArrayAsync(run.HandlerToken).ConfigureAwait(false);
         }
 
+        // A failed child can be retried and succeed later. By then, the handler may have compensated for the failure, so every
+        // later run must see it too.
         if (wait.WithNewFailures(jobs, isEvent) is { } changed)
         {
             wait = changed;

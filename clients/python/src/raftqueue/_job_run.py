@@ -130,6 +130,7 @@ class JobRun:
         """Calls the handler, but first awaits `gate`."""
 
         def call_handler(loaded: Ending = (None, None)) -> None:
+            # The preparation has failed, or the job was cancelled or lost meanwhile, so the handler must not start.
             if loaded[1] is not None or self.job.cancelled:
                 self._end((None, loaded[1] or asyncio.CancelledError()))
             else:
@@ -236,6 +237,7 @@ class JobRun:
             resumable.end(*ending)
             if self.is_cancelled:
                 resumable.cancel_remaining_steps()
+            # Concurrent steps can outlive their handler. The run keeps its lease and slot, and ends again after them.
             if self._call and resumable.defer(lambda: self._end(ending)):
                 return
         active_jobs.remove(self.job, self)  # The job can be leased again before the response to its outcome arrives.
@@ -273,6 +275,7 @@ class JobRun:
         self._reporter = self._invoker.loop.create_task(report())
 
     async def _conclude(self, value: object, error: BaseException | None) -> None:
+        # Another worker may have the job by now, and what a cancelled handler returns is not its outcome.
         if self.lost:
             return
         # A handler may return early because it saw `job.cancelled`, so what it returns after an abort is not a success.
@@ -281,6 +284,7 @@ class JobRun:
             return
         if self._lease.has_unsent_progress:
             await self._lease.extend(final=True)
+        # A suspension or rejection applies even if the handler has caught its exception and returned normally.
         if (resumable := self.job._resumable) and resumable.is_decided:
             error = await self._suspend(resumable, error)
         elif error is None:
@@ -307,6 +311,7 @@ class JobRun:
         wait = resumable.waiting_release()
         if resumable.error is not None:
             return resumable.error
+        # With neither an error nor a wait, the run was interrupted at a step or cursor, and resumes from there.
         if wait is None:
             await self._release({"reason": STOPPED_REASON})
             return None
@@ -370,6 +375,7 @@ class JobRun:
             (self.job._resumable or ResumableRun(self)).warn_of_unreplayed_steps()
         if isinstance(value, Reschedule):
             verb, fields = "reschedule", dict(value._fields)
+            # The messages that earlier runs read count too, even if this run has not used its state.
             state = self.job._resumable.state if self.job._resumable else parse_state(self.job.raw.get("resumeState"))
             if counts := state.read_counts:
                 fields["readMessages"] = [{"name": name, "count": count} for name, count in counts.items()]
@@ -386,6 +392,8 @@ class JobRun:
             action = outcome_action(result := await self._repeat_postponed(verb, fields, result))
         if action is OutcomeAction.DONE:
             return None
+        # Still postponed, so the job was cancelled or the worker is stopping. Finishing without the follow-up jobs would lose
+        # them.
         if action is OutcomeAction.POSTPONE:
             if self.job.cancel_requested:
                 return asyncio.CancelledError()
@@ -444,6 +452,7 @@ class JobRun:
         if outcome_action(result) is OutcomeAction.POSTPONE:
             result = await self._repeat_postponed("nack", complete, result)
         if result["status"] == "invalid":
+            # The cluster has rejected the whole nack. Without a second one, the lease would expire and the error be lost.
             logger.error("The follow-up jobs of job %s were rejected: %s", self.job.id, result.get("detail"))
             await self._nack(fields | {"error": f"The follow-up jobs were rejected: {result.get('detail')}\n{fields['error']}"})
         elif outcome_action(result) is not OutcomeAction.POSTPONE:
@@ -456,6 +465,7 @@ class JobRun:
     async def _nack(self, fields: Json) -> None:
         result = await self._lease.finish_with_state("nack", fields)
         if result["status"] == "invalid":
+            # A field such as the delay or the state was rejected. A plain nack still records the failure.
             result = await self._lease.finish("nack", {"error": f"{result.get('detail')}\n{fields['error']}"})
         self._check(result)
 

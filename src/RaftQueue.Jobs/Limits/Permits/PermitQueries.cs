@@ -78,8 +78,11 @@ public sealed class PermitQueries
         if (!Needs(queueName, limit))
             return false;
         QueueState queue = _state.Queues.Find(queueName)!;
+        // An overtaken job is not the queue's next job, so the search below would miss it.
         if (LastLimitOfOvertaken(queue) == limit)
             return true;
+        // Find the job that a lease would select if the limit had a permit. The candidates are the first limited job that is not
+        // held, the first one that this limit holds, and the first job without limits of its own. Slot 0 means none.
         bool hasFirst = queue.Limited.TryFirstOpen(out TreeEntry first);
         if (queue.Limited.TryFirstHeld(limit, out TreeEntry held) && (!hasFirst || held.Minor < first.Minor))
             (hasFirst, first) = (true, held);
@@ -107,6 +110,8 @@ public sealed class PermitQueries
         int priority = IsQueueWide(queue, limit)
             ? LimitedJobs.NextPriority(_state, queue)
             : LimitedJobs.HeldPriority(queue, limit);
+        // The turn is harmless if no priority could outrank the claim, and useful if this queue's job does. Otherwise, the
+        // claimant must lack nothing else, so that it starts soon and the turn follows.
         return !_state.LimitUses.Outranks(JobLimits.MaxPriority, claim)
             || _state.LimitUses.Outranks(priority, claim)
             || LackedBy(claim.Slot).TrueForAll(lacked => lacked == limit);
@@ -146,6 +151,7 @@ public sealed class PermitQueries
         {
             if (!_states.Limited.Fetches.IsExhausted(queue, names.Current, PermitRequester.Of(job)))
                 continue;
+            // A turn would be wasted on a job that another limit blocks, and a concurrency of 0 never frees a permit.
             if (_state.NumberOf(names.Current) != limit || _state.Limits.For(names.Current)!.Concurrency == 0)
                 return false;
             lacks = true;
@@ -169,6 +175,7 @@ public sealed class PermitQueries
                 || !items.TryEndRecord(rest)
             )
                 return false;
+            // A late or repeated outcome frees nothing, because its job has already returned its permits.
             if (!_state.Jobs.TryLoad(lease.Slot, lease.Sequence, out JobRecord job) || job.State != JobState.Leased)
                 continue;
             for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )

@@ -35,6 +35,7 @@ export class Events {
       throw ending.reject(`${subject} could replace the event of another job.`, "Remove onConflict, or pass shared: true.");
     }
     const event: { name: string; id?: string } = { name };
+    // This check is outside the step, so that it also covers the events that earlier runs created.
     if (key !== undefined) {
       const earlier = this.#byKey.get(`${queue} ${key}`);
       if (earlier && earlier.name !== name) {
@@ -44,6 +45,8 @@ export class Events {
       this.#byKey.set(`${queue} ${key}`, event);
     }
     const enqueue = async () => {
+      // A shared event has no parent, so that it is independent of the job that happened to create it. The revision distinguishes
+      // an own event from one that was created for an earlier payload.
       const owner = shared ? {} : { parent: inputs.job.id, parentRevision: inputs.job.revision };
       const job = { expireAfterMs: timeoutMs === Infinity ? undefined : timeoutMs, keepMs, ...content, external: true, ...owner };
       if (timeoutMs === undefined && job.expireAfterMs === undefined) {
@@ -65,7 +68,9 @@ export class Events {
   async #enqueue(name: string, queue: string, job: JobOptions & Pick<Job, "parent">): Promise<string> {
     const { ending, inputs } = this.#run;
     const subject = `the external job of ${describe("steps", name)}`;
+    // Options that cannot be encoded would fail in every attempt, so they end the job at once.
     ending.orFail(() => encodeFollowUp(queue, job));
+    // If the key is taken, the response describes its holder, which may be an unrelated job.
     let holder: Pick<Job, "external" | "parent"> = job;
     const sending: SendOptions = {
       signal: inputs.worker.deadline,
@@ -73,11 +78,13 @@ export class Events {
       onResponse: (response) => (holder = response),
     };
     const { id, duplicate } = await inputs.worker.enqueuer.one(queue, job, sending).catch((error) => {
+      // A transient error fails only this attempt of the step. The unique key makes the next attempt find the same event.
       if (outcomeAction(resultOfError(error)) !== "failJob") throw error;
       throw ending.reject(`The cluster rejected ${subject}:`, error.message);
     });
     const problem = `Job ${id} holds the unique key of ${subject}`;
     if (!holder.external) throw ending.reject(`${problem}, but is not external.`, "Use another key or queue.");
+    // A duplicate is expected if the event is shared, or if an earlier run created it but did not store the step.
     if (!duplicate || job.parent === undefined || holder.parent === job.parent) return id;
     throw ending.reject(
       `${problem}, but ${holder.parent ? `belongs to job ${holder.parent}` : "was not created for this job"}.`,

@@ -14,6 +14,7 @@ abort() { # abort REASON
   exit 1
 }
 
+echo "building the simulator"
 ../../tests/scripts/build.sh . >/dev/null || abort "the simulator does not build"
 # The first seed is a hash of the sources: every change gets new seeds, and testing the same sources again repeats them.
 first="$(find ../../src . ../Checkers ../../tests/RaftQueue.TestKit -name '*.cs' -not -path '*/obj/*' -not -path '*/bin/*' -print0 |

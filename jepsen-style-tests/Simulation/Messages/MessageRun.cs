@@ -60,7 +60,8 @@ internal sealed class MessageRun(ulong seed) : IDisposable
         Task[] all = [.. senders, KillLeadersAsync(), .. Enumerable.Range(0, 8).Select(number => WorkAsync(QueueOf(number)))];
         for (long endMs = NowMs + 1_800_000; !senders.All(sender => sender.IsCompletedSuccessfully); )
         {
-            _ = Array.Find(all, task => task.IsFaulted)?.GetAwaiter().GetResult();
+            if (Array.Find(all, task => task.IsFaulted) is { } faulted)
+                faulted.GetAwaiter().GetResult();
             Require.That(NowMs < endMs, "P23: all orders finish");
             _cluster.RunFor(5);
             foreach (var wait in _waits.FindAll(wait => wait.IsOver()))

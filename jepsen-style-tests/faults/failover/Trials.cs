@@ -33,9 +33,10 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
             end.Add(GetElapsedTime(gone).TotalMilliseconds);
             if (signal == Signals.Terminate)
                 verdict.Check($"{name} {trial}: the node exits with 0 (got {code})", code == 0);
-            bool confirmed = WaitForBoth(writers, gone);
+            // The old leader may still have confirmed the first enqueues, so one round would not prove a failover.
+            bool confirmed = Enumerable.Range(0, 10).All(_ => WaitForBoth(writers, GetTimestamp()));
             verdict.Check(
-                $"{name} {trial}: both survivors confirm an enqueue within {RecoveryTimeout.TotalSeconds} s",
+                $"{name} {trial}: both survivors confirm ten enqueues, each within {RecoveryTimeout.TotalSeconds} s",
                 confirmed
             );
             Thread.Sleep(LeadOut);

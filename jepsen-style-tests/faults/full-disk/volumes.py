@@ -145,6 +145,7 @@ class Volumes(unittest.TestCase):
         self.enqueue(1000)
         self.finish_jobs_until_rejected()
         self.assertGreater(self.count("ready"), 0)
+        self.assertLess(self.count("ready"), 990)
         self.assert_remedies_work()
 
     def test_results_fill_the_disk(self):

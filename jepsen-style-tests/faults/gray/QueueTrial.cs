@@ -82,7 +82,9 @@ internal sealed class QueueTrial(Network network, RowResult result, bool withTls
     public override void Observe(int seconds)
     {
         Clock.Sleep(seconds);
-        CheckProgress(Result.ChecksTargets ? MaxFaultSeconds - seconds : Clock.TimeoutSeconds);
+        // Without the targets, a single round would accept a cluster that finishes one job and then stalls.
+        for (int round = 0; round < (Result.ChecksTargets ? 1 : 5); round++)
+            CheckProgress(Result.ChecksTargets ? MaxFaultSeconds - seconds : Clock.TimeoutSeconds);
     }
 
     public void CheckProgress(int timeoutSeconds)

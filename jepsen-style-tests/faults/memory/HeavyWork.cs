@@ -23,6 +23,9 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
     private int _small;
     private int _rejected;
 
+    // The memory bound says nothing about a node that rejects almost everything.
+    private bool HasDoneEnough => _batches >= Movers && _small >= SmallJobs;
+
     /// <summary>Runs the workload and returns a summary.</summary>
     public async Task<string> RunAsync(TimeSpan duration)
     {
@@ -40,7 +43,7 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
         ]);
         foreach (RaftQueueClient client in clients)
             client.Dispose();
-        if (_batches == 0 || _small == 0)
+        if (!HasDoneEnough)
             throw new IOException("The workload made no progress.");
         return $"{_batches:N0} batches and {_small:N0} small jobs processed, {_rejected:N0} calls rejected";
     }
@@ -51,7 +54,8 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
     /// </summary>
     private async Task RepeatAsync(Func<Task> work, CancellationToken end)
     {
-        while (!end.IsCancellationRequested)
+        double giveUpAt = Clock.Now + Clock.TimeoutSeconds;
+        while (!end.IsCancellationRequested || (!HasDoneEnough && Clock.Now < giveUpAt))
         {
             try
             {

@@ -110,7 +110,7 @@ async Task SurviveAsync(Cluster cluster)
             $"  a well-behaved client completed {client.Acks:N0} acks, "
                 + $"and {missing:N0} of its {client.Confirmed:N0} confirmed jobs are missing"
         );
-        verdict.Check("acks succeed", client.Acks > 0);
+        verdict.Check("at least half of the rounds ack a job", 2 * client.Acks >= client.Confirmed - client.Acks);
         verdict.Check("no confirmed job is missing", missing == 0);
     }
 

@@ -28,7 +28,7 @@ internal sealed class SteadyClient(Uri server)
                 if ((await _client.Leases.AckAsync(job.Lease!.Token!)).Status == LeaseStatus.Ok)
                     _states[job.Id] = JobState.Succeeded;
             }
-        } while (!end.IsCancellationRequested);
+        } while (!end.IsCancellationRequested || Confirmed < 40);
     }
 
     /// <summary>

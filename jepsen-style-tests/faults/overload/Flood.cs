@@ -19,7 +19,7 @@ internal static class Flood
         Clock.Sleep(3);
         double calmRate = workers.JobsPerSecond(Clock.Now - 2, Clock.Now);
         Report report = trial.Report;
-        report.Measure("workers' calm rate in jobs/s", calmRate);
+        report.Measure("workers' calm rate in jobs/s", calmRate, min: 5);
         if (phases.Length == 0)
             return;
         long term = (long)trial.Shard["term"]!;

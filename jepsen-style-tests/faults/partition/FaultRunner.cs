@@ -1,11 +1,16 @@
 using System.Diagnostics;
+using RaftQueue.Checkers;
 using RaftQueue.Harness;
 
 namespace RaftQueue.Partition;
 
 /// <summary>Injects the faults of a schedule, and heals each when its duration has passed.</summary>
-internal sealed class FaultRunner(Cluster cluster, Network network, SharedHistory calls)
+internal sealed class FaultRunner(Cluster cluster, Network network, SharedHistory calls, Verdict verdict)
 {
+    // Shorter faults end on time, so that some still heal during an election.
+    private const int MinCheckedDurationMs = 2_000;
+    private const int MinEnqueues = 10;
+
     private readonly long _start = Stopwatch.GetTimestamp();
     private readonly List<InjectedFault> _injected = [];
     private readonly List<(InjectedFault Fault, double EndMs)> _open = [];
@@ -43,6 +48,7 @@ internal sealed class FaultRunner(Cluster cluster, Network network, SharedHistor
             return;
         var injected = new InjectedFault(fault, target.Id, cluster.All.Count, calls.NowNs());
         _injected.Add(injected);
+        Console.Error.WriteLine($"{NowMs() / 1000, 5:0.0} s  {fault}");
         _open.Add((injected, NowMs() + fault.DurationMs));
         if (fault.Kind == FaultKind.Pause)
             target.Send(Signals.Stop);
@@ -56,7 +62,14 @@ internal sealed class FaultRunner(Cluster cluster, Network network, SharedHistor
     {
         while (_open.Count > 0 && _open.MinBy(open => open.EndMs) is var next && next.EndMs <= ms)
         {
+            long sinceNs = calls.NowNs();
             SleepUntil(next.EndMs);
+            // A single fault always leaves a majority, so it lasts until that majority has served clients.
+            if (_open.Count == 1 && next.Fault.Fault.DurationMs >= MinCheckedDurationMs && verdict.Failed == 0)
+                verdict.Check(
+                    $"P11: the majority is unavailable: {next.Fault}",
+                    Clock.Until(() => EnqueuesSince(sinceNs) >= MinEnqueues)
+                );
             _open.Remove(next);
             ClusterNode node = cluster.All[next.Fault.Node - 1];
             if (next.Fault.Fault.Kind == FaultKind.Pause)
@@ -68,6 +81,14 @@ internal sealed class FaultRunner(Cluster cluster, Network network, SharedHistor
             next.Fault.EndNs = calls.NowNs();
         }
     }
+
+    private int EnqueuesSince(long ns) =>
+        calls
+            .Calls()
+            .Count(call =>
+                call is { Kind: OperationKind.Enqueue, End: OperationEnd.Applied, IsOk: true, Replayed: false }
+                && call.InvokedNs > ns
+            );
 
     private static void Kill(ClusterNode node)
     {

@@ -89,7 +89,7 @@ IReadOnlyList<(string What, int Count)> Run(Schedule faults, Verdict into)
     run.ReplaysLog = !options.HasLimit; // The reference model does not lend permits between shards.
     using LimitedWorkers? limited = options.HasLimit ? new LimitedWorkers(cluster) : null;
     limited?.Start();
-    IReadOnlyList<InjectedFault> injected = new FaultRunner(cluster, network, run.Calls).Run(faults);
+    IReadOnlyList<InjectedFault> injected = new FaultRunner(cluster, network, run.Calls, into).Run(faults);
     limited?.Finish(into);
     (History history, IReadOnlyList<(string Property, string? Finding)> findings) = run.End();
     foreach ((string property, string? finding) in findings)

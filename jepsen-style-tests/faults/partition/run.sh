@@ -6,9 +6,10 @@
 #
 #   jepsen-style-tests/faults/partition/run.sh [--seconds 60] [--nodes 3|5] [--faults cut,one-way,bridge,ring,kill,pause]
 #                                              [--seed N] [--schedule FAULTS] [--shrink 10] [--compose] [--report FILE]
-#                                              [--shards 4|1] [--plain] [--limit]
+#                                              [--shards 4|1] [--plain] [--limit] [--native]
 #
 # The nodes connect to each other with TLS, unless --plain or --compose is given.
+# --native and --compose use the native executable that is shipped, which takes minutes to build and needs a C compiler.
 # --limit adds workers that compete for a cluster-wide limit. The history is then checked without replaying the log.
 #
 # FsCheck generates the faults from the seed. After a failure, the suite retries with fewer faults for up to --shrink minutes and
@@ -42,10 +43,12 @@ for command in ip iptables-restore; do command -v "$command" >/dev/null || abort
 
 nodes=3
 with_compose=false
+build=ordinary
 options=()
 while [ $# -gt 0 ]; do
   case "$1" in
-    --compose) with_compose=true ;;
+    --compose) with_compose=true build=native ;;
+    --native) build=native ;;
     --nodes) nodes="${2:-}" ;;&
     --nodes[=:]*) nodes="${1#--nodes?}" ;;&
     *) options+=("$1") ;;
@@ -75,8 +78,8 @@ trap clean_up EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-echo "building"
-{ tests/scripts/build.sh jepsen-style-tests/faults/partition && tests/scripts/publish.sh "$publish"; } \
+echo "building the suite and the $build program"
+{ tests/scripts/build.sh jepsen-style-tests/faults/partition && tests/scripts/publish.sh "$publish" "$build"; } \
   >"$work/build" 2>&1 || abort "the suite and the program are built" "$work/build"
 if "$with_compose"; then
   [ "$nodes" = 3 ] || export COMPOSE_PROFILES=five

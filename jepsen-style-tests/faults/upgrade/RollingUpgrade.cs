@@ -75,12 +75,16 @@ internal sealed class RollingUpgrade : IDisposable
         await ExpectVersionAsync("the cluster version has not risen by itself", initialVersion);
         await ExpectTestCommandAsync("node 3 rejects the new command", via: 3, "409 upgrade_required");
 
+        string root = (await Client(1).EnqueueAsync("trees", 1)).Id;
+        if (initialVersion < 3)
+            await ExpectMessagesAndTreesAsync(root, "upgrade_required");
         await earlier.RenewReservationAsync();
         _checks.That("the upgrade succeeds", await Client(1).Administration.UpgradeClusterAsync() == _version);
         await earlier.FinishAsync();
         await StepAsync("the cluster version is raised", leader: 1);
         await ExpectVersionAsync("every node has the new cluster version", _version);
         await ExpectTestCommandAsync("after the upgrade, the new command is applied", via: 2, "200");
+        await ExpectMessagesAndTreesAsync(root, expectedCode: null);
         await _token.ExpectAccessAsync("after the upgrade");
         _checks.That(
             "no node failed",
@@ -120,11 +124,37 @@ internal sealed class RollingUpgrade : IDisposable
 
     private RaftQueueClient Client(int id) => _clients[id - 1];
 
+    private async Task ExpectMessagesAndTreesAsync(string id, string? expectedCode)
+    {
+        await ExpectAsync("a message", Client(2).SendAsync(id, "paid", 1));
+        await ExpectAsync(
+            "a tree's cancellation",
+            Client(2).Administration.ChangeJobsAsync(new() { Tree = id }, BulkAction.Cancel)
+        );
+
+        async Task ExpectAsync(string subject, Task call)
+        {
+            string? code = null;
+            try
+            {
+                await call;
+            }
+            catch (RaftQueueException exception)
+            {
+                code = exception.Code;
+            }
+
+            _checks.That($"{subject} returns {expectedCode ?? "a success"}", code == expectedCode);
+        }
+    }
+
     private void Restart(int id, string program, bool losesData = false, int signal = Signals.Terminate)
     {
         ReleaseNode node = _nodes[id - 1];
         node.Send(signal);
         node.WaitForExit();
+        // The clients' retries would hide an outage that lasts only until the node is back.
+        _checks.That($"orders are shipped without node {id}", _orders.AdvanceAsync().GetAwaiter().GetResult());
         if (losesData)
             Directory.Delete(node.DataDirectory, recursive: true);
         node.Program = program;

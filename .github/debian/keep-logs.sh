@@ -6,8 +6,8 @@
 set -uo pipefail
 "$@" && exit
 code=$?
-mkdir -p out
-find "${TMPDIR:-/tmp}" -maxdepth 5 -name node_modules -prune -o \
+mkdir -p out/suites
+find "${TMPDIR:-/tmp}" out/suites -maxdepth 5 -name node_modules -prune -o \
   -type f \( -name '*.log' -o -name '*.trx' -o -name 'raftqueue-*' \) -size -100M -print0 |
   tar --create --gzip --file out/logs.tar.gz --null --files-from -
 exit "$code"

@@ -17,13 +17,13 @@ concurrency:
 jobs:
   suites:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the previous release is built from the history
           persist-credentials: false
-      - run: .github/debian/run.sh timeout 105m .ci/run ${{ inputs.suites || 'core' }} # ends in time to upload the logs
+      - run: .github/debian/run.sh timeout 345m .ci/run ${{ inputs.suites || 'core' }} # ends in time to upload the logs
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

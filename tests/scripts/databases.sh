@@ -1,8 +1,6 @@
 # Source this after suite.sh. Runs a private instance of Debian's PostgreSQL or MariaDB on loopback, with its data under $scratch.
 # A script that calls start_database must stop $database_pid in its clean_up.
-# If RAFTQUEUE_MYSQLD is the path of MySQL's server, that runs instead of MariaDB.
 database_pid=""
-pgbouncer_pid=""
 postgres_bin="$(printf '%s\n' /usr/lib/postgresql/*/bin | tail -1)" # the psql on the PATH is a slow Perl wrapper
 
 launch_database() { # launch_database postgres|mysql PORT
@@ -12,12 +10,6 @@ launch_database() { # launch_database postgres|mysql PORT
     [ -e "$data/PG_VERSION" ] || "${as[@]}" "$postgres_bin/initdb" -D "$data" -A trust -U shop >"$scratch/initdb.log" 2>&1
     "${as[@]}" "$postgres_bin/postgres" -D "$data" -p "$2" -c listen_addresses=127.0.0.1 -c unix_socket_directories= \
       >>"$scratch/postgres.log" 2>&1 &
-  elif [ -n "${RAFTQUEUE_MYSQLD:-}" ]; then
-    echo "create database if not exists test;" >"$scratch/init.sql"
-    [ -e "$data/mysql" ] ||
-      "${as[@]}" "$RAFTQUEUE_MYSQLD" --no-defaults --datadir="$data" --initialize-insecure >"$scratch/initdb.log" 2>&1
-    "${as[@]}" "$RAFTQUEUE_MYSQLD" --no-defaults --datadir="$data" --port="$2" --bind-address=127.0.0.1 --socket="$data/socket" \
-      --loose-mysqlx=OFF --init-file="$scratch/init.sql" >>"$scratch/mysql.log" 2>&1 &
   else
     [ -e "$data/mysql" ] || "${as[@]}" mariadb-install-db --no-defaults --datadir="$data" \
       --auth-root-authentication-method=normal >"$scratch/initdb.log" 2>&1
@@ -48,28 +40,4 @@ start_database() { # start_database postgres|mysql PORT
   [ "$(id -u)" -ne 0 ] || chown "$1" "$scratch/$1"
   launch_database "$@"
   await 60 database_responds "$@"
-}
-
-# Runs PgBouncer in transaction mode in front of PostgreSQL. All clients of the database "single" share one server connection.
-# A script that calls this function must stop $pgbouncer_pid in its clean_up.
-start_pgbouncer() { # start_pgbouncer PORT DATABASE-PORT
-  local as=()
-  [ "$(id -u)" -ne 0 ] || as=(setpriv --reuid postgres --regid postgres --init-groups)
-  cat >"$scratch/pgbouncer.ini" <<END
-[databases]
-postgres = host=127.0.0.1 port=$2 user=shop
-single = host=127.0.0.1 port=$2 user=shop dbname=postgres pool_size=1
-[pgbouncer]
-listen_addr = 127.0.0.1
-listen_port = $1
-unix_socket_dir =
-auth_type = any
-pool_mode = transaction
-server_round_robin = 1
-server_login_retry = 0.2
-END
-  "${as[@]}" /usr/sbin/pgbouncer "$scratch/pgbouncer.ini" >"$scratch/pgbouncer.log" 2>&1 &
-  # shellcheck disable=SC2034 # read by the suites that start PgBouncer
-  pgbouncer_pid=$!
-  await 20 sql postgres "$1" "select 1" >"$scratch/sql.log" 2>&1
 }

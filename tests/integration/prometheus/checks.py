@@ -1,4 +1,4 @@
-"""The checks of run.sh that parse JSON or Markdown. Each prints what is wrong and exits with 1.
+"""The checks of PrometheusTests that parse JSON or Markdown. Each prints what is wrong and exits with 1.
 
 Usage: checks.py PROMETHEUS-URL CHECK [ARGUMENT...], from the repository root.
 """

@@ -51,9 +51,10 @@ ci_runs_the_tests() {
 
 ci_runs_the_suites() {
   local command commands
-  commands="$(commands_of "Run the partition and failover suites")" && .ci/run --plan all >"$scratch/plan" || return 1
+  commands="$(commands_of "Run the partition and failover suites")" || return 1
   while read -r command; do
-    grep -qE "^run .* $command$" "$scratch/plan" || echo "CI does not run $command"
+    grep -A1 -E 'Tier.(Core|All)' tests/suites/Scripts/FaultSuites.cs | grep -qF "(\"$command\"" ||
+      echo "CI does not run $command"
   done <<<"$commands" >"$output"
   [ ! -s "$output" ]
 }

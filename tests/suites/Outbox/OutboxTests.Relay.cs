@@ -1,0 +1,150 @@
+using System.Text;
+using CliWrap;
+
+namespace RaftQueue.Suites.Outbox;
+
+public abstract partial class OutboxTests
+{
+    [Fact]
+    public void AnInterruptedDrainFails()
+    {
+        Run($"raftqueue queues set full --max-jobs 1");
+        Insert("full", Numbered(2));
+        ChildProcess relay = StartRelay("--drain");
+        Eventually(() => AssertPayloads("full", 1));
+        Assert.NotEqual(0, relay.Stop());
+    }
+
+    [Fact]
+    public void TheRelayAndTheOutboxWorkInASchemaOnceItHasTheTables()
+    {
+        string schema = Database.IsPostgres ? "\"Sales\"" : "Sales";
+        Database.Query($"create schema {schema}");
+        if (!Database.IsPostgres)
+            Database.Query("grant all on Sales.* to shop@localhost");
+        AssertDrainFails("tables cannot be used", "--schema", "Sales");
+        Database.Query(Run($"raftqueue relay --print-schema {Database.Dialect} --schema Sales"));
+        Database.Query($$"""insert into {{schema}}.raftqueue_outbox (queue, job) values ('sales', '{"payload":1}')""");
+        Drain("--schema", "Sales");
+        AssertPayloads("sales", 1);
+        StartShop("schema").AssertExit(0);
+    }
+
+    [Fact]
+    public void AFullQueueDoesNotBlockOtherQueues()
+    {
+        StartRelay();
+        Run($"raftqueue queues set small --max-jobs 3");
+        Insert("small", Numbered(10));
+        Insert("other", Numbered(2));
+        Eventually(() => AssertPayloads("other", 1, 2));
+        Eventually(() => AssertPayloads("small", 1, 2, 3));
+        Run($"raftqueue queues set small --max-jobs 99");
+        Eventually(() => AssertPayloads("small", Enumerable.Range(1, 10)));
+    }
+
+    [Fact]
+    public void TheActiveRelayRenewsItsLease()
+    {
+        StartActiveRelay();
+        AgeLease(10);
+        Eventually(() => Assert.Equal(1, ValidLeases));
+    }
+
+    [Fact]
+    public void ADrainOnStandbyExitsWhenTheOutboxIsEmpty()
+    {
+        StartActiveRelay().Stop("KILL");
+        AgeLease(-3_600);
+        Drain();
+    }
+
+    [Fact]
+    public void ADatabaseOutageIsLoggedOnceAndWithoutThePassword()
+    {
+        ChildProcess relay = StartActiveRelay();
+        int start = relay.Log.Length; // On a busy machine, the first connection can time out.
+        Database.Kill();
+        Eventually(() => Assert.Equal(1, Logged("The database cannot be used")));
+        Thread.Sleep(3_000);
+        Database.EnsureRunning();
+        Insert("later", Numbered(2));
+        Eventually(() => AssertPayloads("later", 1, 2));
+        Eventually(() => Assert.Equal(1, Logged("The database can be used again")));
+        Assert.Equal((1, 0), (Logged("The database cannot be used"), Logged("s3cret")));
+
+        int Logged(string text) => relay.Log.AsSpan(start).Count(text);
+    }
+
+    [Fact]
+    public void NoJobIsDuplicatedIfTheDatabaseIsKilledBeforeTheRowsAreDeleted()
+    {
+        RelayLockedRows("once", 9, new TaskCompletionSource<string>().Task);
+        Database.Kill();
+        Database.EnsureRunning();
+        Eventually(() => Assert.Equal(0, RowsLeft));
+        AssertPayloads("once", Enumerable.Range(1, 9));
+    }
+
+    // A database that fails over to a lagging replica assigns ids again.
+    [Fact]
+    public void ARowThatReusesTheIdOfARelayedRowIsNotLost()
+    {
+        var remainder = new TaskCompletionSource<string>();
+        ChildProcess holder = RelayLockedRows("former", 2, remainder.Task);
+        remainder.SetResult("update raftqueue_outbox set job_key = default, queue = 'reused'; commit;");
+        holder.AssertExit(0);
+        Eventually(() => AssertPayloads("reused", 1, 2));
+    }
+
+    [Fact]
+    public void ASuspendedRelayIsReplacedAndNeitherDuplicatesNorReordersWhenItResumes()
+    {
+        ChildProcess relay = StartActiveRelay();
+        // Jobs with their own unique key are sent one at a time, so the relay is usually suspended with unsent rows.
+        Insert("slow", Enumerable.Range(1, 100).Select(i => $"{{'payload':{i},'unique':{{'key':'{i}'}}}}"));
+        Thread.Sleep(250);
+        relay.Signal("STOP");
+        Insert("slow", "{'payload':101}");
+        StartShop("relay");
+        AgeLease(8);
+        Eventually(() => Assert.Equal(0, RowsLeft));
+        relay.Signal("CONT");
+        Eventually(() => Assert.Matches("on standby.*$", relay.Log));
+        AssertPayloads("slow", Enumerable.Range(1, 101));
+    }
+
+    private ChildProcess StartActiveRelay()
+    {
+        ChildProcess relay = StartRelay();
+        Insert("first", Numbered(1));
+        Eventually(() => Assert.Equal((0, 1), (RowsLeft, ValidLeases)));
+        return relay;
+    }
+
+    /// <summary>
+    /// Lets a relay enqueue rows that it cannot delete, and returns the client whose transaction has locked them.
+    /// </summary>
+    private ChildProcess RelayLockedRows(string queue, int count, Task<string> remainingStatements)
+    {
+        Insert(queue, Numbered(count));
+        // On MySQL 5.7, the relay assigns the keys, which the locks would prevent.
+        if (!Database.IsPostgres)
+            Database.Query("update raftqueue_outbox set job_key = uuid() where job_key is null");
+        var statements = PipeSource.Create(
+            async (input, cancellationToken) =>
+            {
+                await input.WriteAsync("begin; select id from raftqueue_outbox for update;\n"u8.ToArray(), cancellationToken);
+                await input.WriteAsync(
+                    Encoding.UTF8.GetBytes(await remainingStatements.WaitAsync(cancellationToken)),
+                    cancellationToken
+                );
+            }
+        );
+        ChildProcess holder = Start($"{Database.Client}", statements);
+        Eventually(() => Assert.Equal(count, holder.Output.Length));
+        StartRelay();
+        Eventually(() => AssertPayloads(queue, Enumerable.Range(1, count)));
+        return holder;
+    }
+}

@@ -1,0 +1,91 @@
+namespace RaftQueue.Suites.Scripts;
+
+public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
+{
+    private const string Network = "root ip iptables";
+    private const string Disks = "root ip python3-fusepy mkfs.ext4 mkfs.xfs mkfs.btrfs";
+    private const string Machines = "root ip systemd-analyze curl jq python3";
+    private const string Kubelet = $"{Network} micromamba containerd runc curl openssl jq python3";
+
+    [Fact, Suite("simulation", Tier.Core)]
+    public void Simulation() => Script("jepsen-style-tests/Simulation/run.sh 1");
+
+    [Fact, Suite("simulation-5", Tier.All)]
+    public void Simulation5() => Script("jepsen-style-tests/Simulation/run.sh 5");
+
+    [Fact, Suite("simulation-long", Tier.Soak)]
+    public void SimulationLong() => Script("jepsen-style-tests/Simulation/run.sh ${SOAK_MINUTES:-60}");
+
+    [Fact, Suite("mutants", Tier.All)]
+    public void Mutants() => Script("jepsen-style-tests/mutants/run.sh", needs: "git");
+
+    [Fact, Suite("failover", Tier.Core)]
+    public void Failover() => Script("jepsen-style-tests/faults/failover/run.sh");
+
+    [Fact, Suite("partition", Tier.Core)]
+    public void Partition() => Script("jepsen-style-tests/faults/partition/run.sh", needs: Network);
+
+    [Fact, Suite("partition-limit", Tier.Soak)]
+    public void PartitionLimit() => Script("jepsen-style-tests/faults/partition/run.sh --limit", needs: Network);
+
+    [Fact, Suite("partition-5", Tier.Soak)]
+    public void Partition5() => Script("jepsen-style-tests/faults/partition/run.sh --nodes 5 --plain", needs: Network);
+
+    [Fact, Suite("partition-compose", Tier.Soak)]
+    public void PartitionCompose() => Script("jepsen-style-tests/faults/partition/run.sh --compose", needs: $"{Docker} iptables");
+
+    [Fact, Suite("partition-compose-5", Tier.Soak)]
+    public void PartitionCompose5() =>
+        Script("jepsen-style-tests/faults/partition/run.sh --compose --nodes 5", needs: $"{Docker} iptables");
+
+    [Fact, Suite("partition-mutants", Tier.Soak)]
+    public void PartitionMutants() => Script("jepsen-style-tests/mutants/partition.sh", needs: Network);
+
+    [Fact, Suite("gray", Tier.All)]
+    public void Gray() => Script("jepsen-style-tests/faults/gray/run.sh --short --plain", needs: $"{Network} {Clients} gcc");
+
+    [Fact, Suite("gray-long", Tier.Soak)]
+    public void GrayLong() =>
+        Script("jepsen-style-tests/faults/gray/run.sh", needs: $"{Network} {Clients} gcc strace micromamba");
+
+    [Fact, Suite("overload", Tier.All)]
+    public void Overload() =>
+        Script(
+            "jepsen-style-tests/faults/overload/run.sh --runs 3 stall-https single batches",
+            needs: $"{Network} {Clients} openssl"
+        );
+
+    [Fact, Suite("overload-long", Tier.Soak)]
+    public void OverloadLong() =>
+        Script("jepsen-style-tests/faults/overload/run.sh --runs 3", needs: $"{Network} {Clients} openssl");
+
+    [Fact, Suite("power-loss", Tier.All)]
+    public void PowerLoss() => Script("jepsen-style-tests/faults/power-loss/run.sh --short", needs: Disks);
+
+    [Fact, Suite("power-loss-long", Tier.Soak)]
+    public void PowerLossLong() => Script("jepsen-style-tests/faults/power-loss/run.sh", needs: Disks);
+
+    [Fact, Suite("systemd", Tier.All)]
+    public void Systemd() => Script("jepsen-style-tests/faults/systemd/run.sh --short", needs: Machines);
+
+    [Fact, Suite("systemd-long", Tier.Soak)]
+    public void SystemdLong() => Script("jepsen-style-tests/faults/systemd/run.sh", needs: Machines);
+
+    [Fact, Suite("kubernetes", Tier.All)]
+    public void Kubernetes() => Script("jepsen-style-tests/faults/kubernetes/run.sh --short", needs: Kubelet);
+
+    [Fact, Suite("kubernetes-long", Tier.Soak)]
+    public void KubernetesLong() => Script("jepsen-style-tests/faults/kubernetes/run.sh", needs: Kubelet);
+
+    [Fact, Suite("compose", Tier.All)]
+    public void Compose() => Script("jepsen-style-tests/faults/compose/run.sh", needs: Docker);
+
+    [Fact, Suite("dockerfile", Tier.Soak)]
+    public void Dockerfile() => Script("jepsen-style-tests/faults/compose/dockerfile.sh", needs: $"{Docker} debootstrap");
+
+    [Fact, Suite("memory", Tier.Soak)]
+    public void Memory() => Script("jepsen-style-tests/faults/memory/run.sh");
+
+    [Fact, Suite("scale", Tier.Soak)]
+    public void Scale() => Script("tests/benchmarks/scale/run.sh");
+}

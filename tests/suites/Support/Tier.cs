@@ -1,0 +1,9 @@
+namespace RaftQueue.Suites.Support;
+
+/// <summary>The argument of <c>.ci/run</c>. Each tier includes the ones before it.</summary>
+public enum Tier
+{
+    Core,
+    All,
+    Soak,
+}

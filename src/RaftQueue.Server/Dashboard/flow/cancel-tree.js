@@ -6,7 +6,7 @@ import { readJobs } from '../job-lists.js';
 import { Action, Dialog } from '../parts.js';
 
 const maxCounted = 20_000;
-const unfinished = 'state=scheduled&state=blocked&state=ready&state=leased';
+const affected = 'state=scheduled&state=blocked&state=ready&state=leased&state=dead';
 
 /** Whether a job has waited for other jobs or has created any. Only the count distinguishes children from follow-up jobs. */
 export const mayHaveTree = (job, flow) =>
@@ -15,7 +15,7 @@ export const mayHaveTree = (job, flow) =>
 /** `started` receives the ID of the operation. */
 export function CancelTree({ id, started }) {
   const [found, setFound] = useState(null);
-  const countJobs = async () => setFound(await readJobs(`jobs?tree=${id}&${unfinished}`, 'cancelRequested', maxCounted));
+  const countJobs = async () => setFound(await readJobs(`jobs?tree=${id}&${affected}`, 'cancelRequested', maxCounted));
   const close = () => setFound(null);
   const cancel = async () => {
     started((await change('POST', 'jobs/bulk', { action: 'cancel', filter: { tree: id } })).operation);
@@ -29,8 +29,9 @@ export function CancelTree({ id, started }) {
       found &&
       html`
       <${Dialog} title=${title} close=${close}>
-        <p>This applies to the unfinished jobs among this job, its children at any depth, and their events. Children that are
-          ${' '}created meanwhile are included, but follow-up jobs are not. No compensation runs, and there is no undo.</p>
+        <p>This applies to the unfinished and dead jobs among this job, its children at any depth, and their events. Children
+          ${' '}that are created meanwhile are included, but follow-up jobs are not.
+          ${' '}No compensation runs, and there is no undo.</p>
         <div class="buttons">
           <button type="button" onClick=${close}>Go back</button>
           ${total > 0 && html`<${Action} kind="danger" press=${cancel}>Cancel jobs<//>`}

@@ -19,7 +19,9 @@ import type {
   Operation,
   WaitOptions,
   WatchOptions,
-  WriteOptions, SendOptions } from "./types/client.js";
+  WriteOptions,
+  SendOptions,
+} from "./types/client.js";
 import type { JobId, ResultOf } from "./types/definitions.js";
 import type { AnyJobs, Completion, Dependency, EnqueuedJob, Job, JobLogs, NewJob } from "./types/jobs.js";
 import type { Recipient, SentMessage } from "./types/messages.js";

@@ -32,6 +32,7 @@ def csharp(code: str) -> list[str]:
         'builder.AddRaftQueueClient("queue");',
         'using var exampleClient = new RaftQueueClient(new Uri(builder.Configuration.GetConnectionString("queue")!));',
         "IRaftQueueClient client = exampleClient;",
+        "IJobMessageSender messageSender = exampleClient;",
         "var administration = exampleClient.Administration;",
         CSHARP_TYPE.sub("", CSHARP_USING.sub("", code)),
         "using var exampleHost = builder.Build();",

@@ -25,4 +25,19 @@ public sealed class CompletenessTests
             where method.IsDefined(typeof(FactAttribute)) && !method.IsDefined(typeof(SuiteAttribute))
             select method.Name
         );
+
+    [Theory]
+    [InlineData("tests/integration")]
+    [InlineData("jepsen-style-tests")]
+    [InlineData("jepsen-style-tests/faults")]
+    public void EveryScriptBelongsToASuite(string folder)
+    {
+        string suites = string.Concat(
+            Directory.GetFiles(Path.Combine(Sandbox.Root, "tests/suites/Scripts")).Select(File.ReadAllText)
+        );
+        Assert.All(
+            Directory.GetDirectories(Path.Combine(Sandbox.Root, folder)).Where(path => File.Exists(Path.Combine(path, "run.sh"))),
+            path => Assert.Contains($"{folder}/{Path.GetFileName(path)}/run.sh", suites, StringComparison.Ordinal)
+        );
+    }
 }

@@ -102,21 +102,19 @@ internal sealed partial class SeedRun
         _faults.Heal(nodes.Take(majority).Select(node => node.Id).ToHashSet());
         long since = Now;
         _clientsContinue = true;
-        bool isAnyShown = false;
         RequireEventually(_faults.StartHealed, "the healed majority is running");
         for (int queue = 0; queue < Workload.Queues; queue++)
         {
             int turn = queue;
             (bool isShown, string what) = RequireProgress($"q{queue}", () => nodes[turn++ % majority], since);
             RunTally.Count(Tally.Queues, what);
-            isAnyShown |= isShown;
             if (isShown)
                 Times.MajorityMs.Add((Now - since) / 1000);
             since = Now;
         }
 
         RequireStableLeaders([.. nodes.Take(majority)]);
-        return isAnyShown ? RunTally.MajorityMade : "skipped: no queue had capacity";
+        return Times.MajorityMs.Count > 0 ? RunTally.MajorityMade : "skipped: no queue had capacity";
     }
 
     /// <summary>Counts an exemption, and returns the label of the skipped check.</summary>

@@ -1,6 +1,6 @@
 """Writes Celery tasks to $REDIS_URL. "some" writes tasks of each kind, and "many N" writes N numbered tasks.
 
-"options" writes the cases of properties.sh, and "revoked" that of state.sh. The Celery worker also loads this module.
+"options" and "revoked" write further cases of CeleryTests. The Celery worker also loads this module.
 """
 
 import os

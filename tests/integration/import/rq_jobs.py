@@ -1,6 +1,6 @@
 """Writes RQ jobs to $REDIS_URL. "some" writes jobs of each kind, and "many N" writes N numbered jobs.
 
-"killed" writes the cases of properties.sh, and "state" those of state.sh. The RQ worker also loads this module.
+"killed" and "state" write further cases of RqTests. The RQ worker also loads this module.
 """
 
 import datetime

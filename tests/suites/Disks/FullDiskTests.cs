@@ -39,7 +39,7 @@ public sealed class FullDiskTests(ITestOutputHelper output) : SuiteTest(output)
         Assert.Equal(503, _cluster.Send(Jobs, "{}").Status);
 
         Run($"mount -o remount,size=3g {disk}");
-        Eventually(() => _cluster.Call(Jobs, "{}"));
+        Eventually(() => _cluster.Call(Jobs, "{}"), timeoutSeconds: 30);
         _cluster.Stop();
         Assert.All(Cluster.Nodes, node => Run($"raftqueue check {disk}/node{node}"));
         _cluster.Start();

@@ -47,9 +47,14 @@ public abstract class ImportTests(ITestOutputHelper output, string source) : Sui
         string[] queue = ["--queue", $"{source}-many"];
         ChildProcess writer = StartWriter("many", $"{ManyJobs}");
         // The delays grow, so that the kills interrupt each phase on a machine of any speed.
-        for (int round = 0; !writer.HasExited || round < 12; round++)
-            Start($"timeout -s KILL {0.02 * Math.Pow(1.5, round % 12)} raftqueue import {source} {RedisUrl} {queue} --delete")
-                .Wait();
+        List<int> exitCodes = [];
+        while (!writer.HasExited || exitCodes.Count < 12)
+        {
+            double seconds = 0.02 * Math.Pow(1.5, exitCodes.Count % 12);
+            exitCodes.Add(Start($"timeout -s KILL {seconds} raftqueue import {source} {RedisUrl} {queue} --delete").Wait());
+        }
+
+        Assert.Contains(128 + 9, exitCodes);
         writer.AssertExit(0);
         Import(0, [.. queue, "--delete"]);
         Assert.DoesNotMatch("\":[1-9]", Import(0, [.. queue, "--dry-run", "--json"]));

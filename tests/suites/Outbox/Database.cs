@@ -71,6 +71,14 @@ public sealed class Database : Sandbox
             Assert.True(TryQuery("select 1") == 0, $"The database does not respond.\n{_server}");
         });
 
+    public override void Dispose()
+    {
+        // A killed PostgreSQL leaves its shared memory behind. Unlike SIGTERM, this signal does not wait for PgBouncer.
+        if (IsPostgres)
+            _server?.Stop("INT");
+        base.Dispose();
+    }
+
     private void Install(string server)
     {
         IsPostgres = server == "postgres";

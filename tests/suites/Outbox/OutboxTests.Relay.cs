@@ -48,7 +48,7 @@ public abstract partial class OutboxTests
     {
         StartActiveRelay();
         AgeLease(10);
-        Eventually(() => Assert.Equal(1, ValidLeases));
+        Eventually(() => Assert.Equal(1, ValidLeases), timeoutSeconds: 20);
     }
 
     [Fact]
@@ -108,7 +108,7 @@ public abstract partial class OutboxTests
         Insert("slow", "{'payload':101}");
         StartShop("relay");
         AgeLease(8);
-        Eventually(() => Assert.Equal(0, RowsLeft));
+        Eventually(() => Assert.Equal(0, RowsLeft), timeoutSeconds: 30);
         relay.Signal("CONT");
         Eventually(() => Assert.Matches("on standby.*$", relay.Log));
         AssertPayloads("slow", Enumerable.Range(1, 101));

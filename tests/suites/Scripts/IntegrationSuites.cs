@@ -41,7 +41,8 @@ public sealed class IntegrationSuites(ITestOutputHelper output) : ScriptSuite(ou
     public void Languages() => Script("tests/integration/samples/languages.sh");
 
     [Fact, Suite("smoke", Tier.All)]
-    public void Smoke() => Script("tests/integration/smoke/run.py", needs: "python3");
+    public void Smoke() =>
+        Script($"tests/integration/smoke/run.py '{Path.GetDirectoryName(new Cluster(this).Program)}'", needs: "python3");
 
     [Fact, Suite("tour", Tier.Soak)]
     public void Tour() => Script("tests/integration/tour/run.sh");
@@ -63,10 +64,12 @@ public sealed class IntegrationSuites(ITestOutputHelper output) : ScriptSuite(ou
 
     // This project is outside the solution, so that a plain build does not download Playwright.
     [Fact, Suite("dashboard", Tier.All)]
-    public void Dashboard() =>
-        Shell(
-            "dotnet test -c Release tests/integration/dashboard --filter 'Category!=Suite' "
-                + "-- RunConfiguration.TreatNoTestsAsError=true",
+    public void Dashboard()
+    {
+        string[] lines = Shell(
+            "dotnet test -c Release tests/integration/dashboard --filter 'Category!=Suite'",
             needs: "chromium"
         );
+        Assert.Matches("Passed: +[1-9][0-9]*, Skipped: +0,", string.Join('\n', lines));
+    }
 }

@@ -12,6 +12,9 @@ public abstract class ScriptSuite(ITestOutputHelper output) : SuiteTest(output)
 
     protected virtual string LogPath => Path.Combine(Root, "out", "suites", $"{TestCase.Traits["Suite"][0]}.log");
 
+    // SOAK_MINUTES can make a suite of the last tier arbitrarily long.
+    private TimeSpan Timeout => TimeSpan.FromHours(TestCase.Traits["Tier"].Contains("all") ? 1 : 48);
+
     /// <summary>Runs a shell command that must succeed, and end with "N passed, 0 failed" for a positive N.</summary>
     protected void Script(string command, string needs = "") =>
         Assert.Matches("^[1-9][0-9]* passed, 0 failed$", Shell(command, needs).LastOrDefault(""));
@@ -22,7 +25,7 @@ public abstract class ScriptSuite(ITestOutputHelper output) : SuiteTest(output)
         Require(needs);
         Directory.CreateDirectory(Path.GetDirectoryName(LogPath)!);
         // A pipe would stay open for as long as a build server that the suite has started.
-        int exitCode = Start($"bash -c {$"exec >\"$0\" 2>&1; {command}"} {LogPath}").Wait(Timeout.InfiniteTimeSpan);
+        int exitCode = Start($"bash -c {$"exec >\"$0\" 2>&1; {command}"} {LogPath}").Wait(Timeout);
         string[] lines = File.ReadAllLines(LogPath);
         // A long suite can report a failure far from its end.
         IEnumerable<int> failures = lines

@@ -9,17 +9,18 @@ public sealed class ChildProcess : IDisposable
     private readonly ConcurrentQueue<(string Text, bool IsError)> _lines = new();
     private readonly CancellationTokenSource _kill = new();
     private readonly CommandTask<CommandResult> _execution;
-    private readonly string _description;
 
     public ChildProcess(Command command, string description)
     {
-        _description = description;
+        Description = description;
         _execution = command
             .WithValidation(CommandResultValidation.None)
             .WithStandardOutputPipe(PipeTarget.ToDelegate(line => _lines.Enqueue((line, false))))
             .WithStandardErrorPipe(PipeTarget.ToDelegate(line => _lines.Enqueue((line, true))))
             .ExecuteAsync(_kill.Token);
     }
+
+    public string Description { get; }
 
     public int Id => _execution.ProcessId;
 
@@ -83,7 +84,7 @@ public sealed class ChildProcess : IDisposable
             _lines
                 .TakeLast(20)
                 .Select(line => line.Text)
-                .Prepend($"$ {_description}")
+                .Prepend($"$ {Description}")
                 .Select(line => line.Length > 400 ? $"{line[..400]}…" : line)
         );
 }

@@ -34,12 +34,15 @@ public class Sandbox : IDisposable
     /// <summary>The running processes and the latest finished ones.</summary>
     public IEnumerable<ChildProcess> Recent => _processes.Where((process, i) => !process.HasExited || i >= _processes.Count - 8);
 
+    /// <summary>Every command so far, with its complete output.</summary>
+    public IEnumerable<string> Transcript => _processes.Select(process => $"$ {process.Description}\n{process.Log}");
+
     public static string ReadSource(string path) => File.ReadAllText(Path.Combine(Root, path));
 
-    /// <summary>Repeats an assertion until it passes, and reports its last failure after two minutes.</summary>
-    public static void Eventually(Action assertion)
+    /// <summary>Repeats an assertion until it passes, and reports its last failure after the timeout.</summary>
+    public static void Eventually(Action assertion, int timeoutSeconds = 120)
     {
-        long deadlineMs = Environment.TickCount64 + 120_000;
+        long deadlineMs = Environment.TickCount64 + (timeoutSeconds * 1_000);
         while (true)
         {
             try

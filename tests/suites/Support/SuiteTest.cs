@@ -10,7 +10,8 @@ public abstract class SuiteTest(ITestOutputHelper output) : Sandbox, IAsyncLifet
     protected ITestOutputHelper Output => output;
 
     /// <summary>The environment variables that a repetition needs, followed by a space.</summary>
-    protected string ReplayPrefix { get; set; } = "";
+    protected string ReplayPrefix { get; set; } =
+        Environment.GetEnvironmentVariable("RAFTQUEUE_PUBLISHED") is { } program ? $"RAFTQUEUE_PUBLISHED={program} " : "";
 
     // xunit 2 has no public API for the current test.
     protected ITestCase TestCase =>
@@ -27,8 +28,12 @@ public abstract class SuiteTest(ITestOutputHelper output) : Sandbox, IAsyncLifet
     public override void Dispose()
     {
         output.WriteLine(string.Join('\n', Recent));
-        string filter = $"FullyQualifiedName={GetType().FullName}.{TestCase.TestMethod.Method.Name}";
-        output.WriteLine($"Repeat with: {ReplayPrefix}dotnet test -c Release tests/suites --filter {filter}");
+        string name = $"{GetType().FullName}.{TestCase.TestMethod.Method.Name}";
+        string directory = Directory.CreateDirectory(Path.Combine(Root, "out/suites/commands")).FullName;
+        string log = Path.Combine(directory, $"{name}.{TestCase.UniqueID[..6]}.log");
+        File.WriteAllLines(log, Transcript);
+        output.WriteLine($"All commands: {log}");
+        output.WriteLine($"Repeat with: {ReplayPrefix}dotnet test -c Release tests/suites --filter FullyQualifiedName={name}");
         base.Dispose();
         GC.SuppressFinalize(this);
     }

@@ -1,5 +1,5 @@
 // Writes BullMQ jobs to $REDIS_URL. "some" writes jobs of each kind, "many N" writes N numbered jobs, and "work" runs a worker.
-// "schedulers" and "settings" write the cases of properties.sh, "doomed" those of leftovers.sh, and "progress" that of state.sh.
+// "schedulers", "settings", "doomed" and "progress" write further cases of BullMQTests.
 const { FlowProducer, Queue, Worker } = require("bullmq");
 
 const [mode, count] = process.argv.slice(2);

@@ -31,7 +31,8 @@ build() { # build NAME PROGRAM-FILE PACKAGE@VERSION…
   dotnet publish "$source" -v q -warnaserror -o "$scratch/$1" -p:RestoreAdditionalProjectSources="$scratch/packages"
 }
 
-awk '/^```/ { if (inside) exit; inside = ($0 == "```csharp"); next } inside' docs/README.md >"$scratch/Program.cs"
+sed -n '/^## Inside an ASP.NET Core application/,$p' docs/README.md |
+  awk '/^```/ { if (inside) exit; inside = ($0 == "```csharp"); next } inside' >"$scratch/Program.cs"
 check "the quick start has at most 15 lines of code" [ "$(grep -c . "$scratch/Program.cs")" -le 15 ]
 # The scenarios pause queues and schedules through the dashboard, which is read-only in the quick start.
 sed -i 's|MapRaftQueueDashboard("/jobs"|&, o => o.AccessProvider = async _ => new() { CanOperate = true }|' "$scratch/Program.cs"

@@ -42,7 +42,11 @@ requests_work() {
 }
 
 shows_the_sample() {
-  awk '/^```/ { inside = ($0 == "```csharp"); next } inside' README.md | diff - samples/hello/Program.cs >"$output"
+  local page
+  for page in README.md docs/README.md docs/guides/csharp.md; do
+    awk '/^```/ { if (inside) exit; inside = ($0 == "```csharp"); next } inside' "$page" |
+      diff - samples/hello/Program.cs >"$output" || return 1
+  done
 }
 
 ci_runs_the_tests() {
@@ -66,7 +70,7 @@ has_no_other_commands() {
 
 is_short() { wc -l <README.md >"$output" && [ "$(cat "$output")" -le 130 ]; }
 
-check "the README's C# program is the sample that its command runs" shows_the_sample
+check "the README, the quick start and the C# guide begin with the sample" shows_the_sample
 check "the cluster starts, and the C# program and the commands print what the README says" requests_work
 check "CI runs the README's test command" ci_runs_the_tests
 check "CI runs the README's suites" ci_runs_the_suites

@@ -169,5 +169,8 @@ internal static class Rows
         trial.CheckProgress(Clock.TimeoutSeconds);
         trial.MeasureWriteGap(start, maxSeconds: null);
         trial.Result.Seconds("time until new jobs finish", Clock.Now - start);
+        // The new leader must not stall again after its first jobs.
+        trial.CheckProgress(Clock.TimeoutSeconds);
+        trial.CheckProgress(Clock.TimeoutSeconds);
     }
 }

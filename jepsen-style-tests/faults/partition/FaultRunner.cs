@@ -66,10 +66,7 @@ internal sealed class FaultRunner(Cluster cluster, Network network, SharedHistor
             SleepUntil(next.EndMs);
             // A single fault always leaves a majority, so it lasts until that majority has served clients.
             if (_open.Count == 1 && next.Fault.Fault.DurationMs >= MinCheckedDurationMs && verdict.Failed == 0)
-                verdict.Check(
-                    $"P11: the majority is unavailable: {next.Fault}",
-                    Clock.Until(() => EnqueuesSince(sinceNs) >= MinEnqueues)
-                );
+                verdict.Check($"P11: the majority is unavailable: {next.Fault}", Clock.Until(() => HasServedSince(sinceNs)));
             _open.Remove(next);
             ClusterNode node = cluster.All[next.Fault.Node - 1];
             if (next.Fault.Fault.Kind == FaultKind.Pause)
@@ -82,13 +79,15 @@ internal sealed class FaultRunner(Cluster cluster, Network network, SharedHistor
         }
     }
 
-    private int EnqueuesSince(long ns) =>
-        calls
-            .Calls()
-            .Count(call =>
-                call is { Kind: OperationKind.Enqueue, End: OperationEnd.Applied, IsOk: true, Replayed: false }
-                && call.InvokedNs > ns
+    /// <summary>The plain clients use only shard 0, so each of the flow queues must finish a job too.</summary>
+    private bool HasServedSince(long ns)
+    {
+        Operation[] served = [.. calls.Calls().Where(call => call is { IsOk: true, Replayed: false } && call.InvokedNs > ns)];
+        return served.Count(call => call.Kind == OperationKind.Enqueue) >= MinEnqueues
+            && FlowQueues.Names.All(queue =>
+                served.Any(call => call is { Kind: OperationKind.Ack, TokenAccepted: true } && call.Queue == queue)
             );
+    }
 
     private static void Kill(ClusterNode node)
     {

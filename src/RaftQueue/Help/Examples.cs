@@ -65,7 +65,11 @@ internal static class Examples
             """raftqueue job send 000acgdqb9sfm00014pk000001 --name paid --payload '{"cents":900}'""",
             "raftqueue job send --queue orders --unique-key order-7 --name shipped --key evt_7",
         ],
-        ["raftqueue job messages"] = ["raftqueue job messages 000acgdqb9sfm00014pk000001"],
+        ["raftqueue job messages"] =
+        [
+            "raftqueue job messages 000acgdqb9sfm00014pk000001",
+            "raftqueue job messages 000acgdqb9sfm00014pk000001 --json",
+        ],
         ["raftqueue jobs"] =
         [
             "raftqueue jobs mail --state dead",

@@ -169,7 +169,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
 
   /**
    * Starts to cancel a job, the children of its waits at any depth, and their events, and returns the id of that operation. Once
-   * `waitForOperation` has returned, none of those jobs starts. Follow-up jobs and shared events are not affected.
+   * `waitForOperation` has returned, none of them is leased again. Follow-up jobs and shared events are not affected.
    *
    * @throws `RequestFailedError` with the code `job_not_found`.
    */

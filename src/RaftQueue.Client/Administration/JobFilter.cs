@@ -68,7 +68,7 @@ public sealed record JobFilter
 
     /// <summary>
     /// Matches the job with this id, the children of its waits at any depth, and the events that they created. Only listings and
-    /// <see cref="BulkAction.Cancel"/> support it. Once such a cancel is done, none of those jobs starts.
+    /// <see cref="BulkAction.Cancel"/> support it. Once such a cancel is done, none of those jobs is leased again.
     /// </summary>
     [DisallowNull]
     public string? Tree

@@ -1,7 +1,9 @@
 // Edits a job's payload and optionally runs the job immediately, because a bad payload is the usual cause of a dead job.
 import { html, useEffect, useRef, useState } from './lib/preact.js';
 import { change } from './api.js';
+import { plural } from './format.js';
 import { compact, pretty } from './json.js';
+import { useMessages } from './resume/messages.js';
 
 /** The label of the button that saves and runs the job, by state. A ready job needs no such button. */
 const runs = {
@@ -17,6 +19,7 @@ export function PayloadForm({ job, path, refresh, close }) {
   const [version, setVersion] = useState(job.version); // null means the version that is currently displayed
   const [error, setError] = useState(null);
   const [busy, setBusy] = useState(false);
+  const messageCount = useMessages(path).data?.length ?? 0;
   const input = useRef(null);
   useEffect(() => input.current.focus(), []);
 
@@ -68,6 +71,10 @@ export function PayloadForm({ job, path, refresh, close }) {
         <small id="payload-error">${error && html`<span class="alarm" role="alert">${error}</span>`}</small>
       </div>
       ${job.resumeState !== undefined && html`<p class="notice">Saving clears the resume state, so the job starts over.</p>`}
+      ${
+        messageCount > 0 &&
+        html`<p class="notice">Saving another payload deletes the job's ${plural(messageCount, 'message')}.</p>`
+      }
       <div class="buttons">
         <button type="button" onClick=${close}>Cancel</button>
         <button name="save" class=${run ? '' : 'main'} disabled=${busy}>Save</button>

@@ -9,7 +9,7 @@ public sealed partial class FlowTests
     [Fact]
     public async Task AJobShowsItsMessagesAndTheOneThatItAwaits()
     {
-        JsonElement id = (await cluster.PostAsync("v1/queues/receiving/jobs", """{"type":"Order"}""")).GetProperty("id");
+        JsonElement id = (await cluster.PostAsync("v1/queues/receiving/jobs", """{"payload":7}""")).GetProperty("id");
         await cluster.PostAsync($"v1/jobs/{id}/messages", """{"name":"paid","payload":{"receipt":12345678901234567890}}""");
         await ReleaseNextAsync(
             "receiving",
@@ -31,6 +31,9 @@ public sealed partial class FlowTests
             await cluster.PostAsync($"v1/jobs/{id}/messages", """{"name":"shipped"}""");
             await Expect(awaited).ToHaveCountAsync(0);
             await Expect(messages.GetByRole(AriaRole.Term)).ToContainTextAsync(["paid #0", "shipped #0"]);
+
+            await page.GetByRole(AriaRole.Button, new() { Name = "Edit" }).ClickAsync();
+            await Expect(page.GetByText("Saving another payload deletes the job's 2 messages.")).ToBeVisibleAsync();
         });
     }
 

@@ -43,6 +43,11 @@ class MessageTests(Case):
             message = await job.receive_async("first", "paid", timeout=60, payload_type=dict[str, list[Payment]])
         self.assertEqual(message.payload, payments)
 
+    async def test_a_raw_request_body_is_rejected_instead_of_arriving_as_base64(self):
+        job = await self.client.enqueue(self.queue)
+        with self.assertRaisesRegex(TypeError, "json.loads"):
+            await self.client.send(job.id, "paid", b'{"cents":900}')
+
     async def test_a_repeated_key_is_a_duplicate(self):
         job = await self.client.enqueue(self.queue)
         sent = [await self.client.send(job.id, "paid", Payment(date.min), key="k") for _ in range(2)]

@@ -14,6 +14,8 @@ const parseMessages = (text) =>
 
 const readMessages = (path) => get(path, parseMessages);
 
+export const useMessages = (jobPath) => useLive(`${jobPath}/messages`, 3000, readMessages);
+
 export const AwaitedMessage = ({ job }) =>
   job.awaitMessage &&
   job.state === 'scheduled' &&
@@ -24,7 +26,7 @@ export const AwaitedMessage = ({ job }) =>
     </section>`;
 
 export function Messages({ path }) {
-  const { data: messages, error } = useLive(`${path}/messages`, 3000, readMessages);
+  const { data: messages, error } = useMessages(path);
   // A job has no messages before the cluster's upgrade, and the view already reports a missing job.
   if (error) return error.status === 404 || error.code === 'upgrade_required' ? null : html`<${Failure} error=${error} />`;
   if (!messages?.length) return null;

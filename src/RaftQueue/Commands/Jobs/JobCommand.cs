@@ -22,7 +22,7 @@ internal static class JobCommand
 
     private static readonly Argument<string?> Payload = new("PAYLOAD")
     {
-        Description = "The new payload as JSON. If omitted, the payload is unchanged.",
+        Description = "The new payload as JSON, if any. A different one deletes the job's finished steps and its messages.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftQueue.Client;
+using RaftQueue.Client.Models;
 
 namespace RaftQueue.Commands;
 
@@ -34,7 +35,24 @@ internal static class JobRetryCommand
             return await run.Client.GetJobAsync(id) is { } job ? await RetryFromAsync(run, job, step) : JobCommand.NotFound(id);
         if (run.Parsed.GetValue(Force))
             throw new UsageException("--force requires --from-step.");
-        return await JobCommand.ConfirmAsync(run, id, await run.Client.RetryAsync(id));
+        JobInfo? retried = await run.Client.RetryAsync(id);
+        if (retried is { State: JobState.Blocked })
+            WarnOfFailedDependencies(retried);
+        return await JobCommand.ConfirmAsync(run, id, retried);
+    }
+
+    private static void WarnOfFailedDependencies(JobInfo job)
+    {
+        IEnumerable<JobDependency> failed = job.Dependencies.Where(other =>
+            other is { IsPending: true, State: JobState.Dead or JobState.Cancelled }
+        );
+        if (JobCommand.FormatIds(failed.Select(other => other.Id)) is { } ids)
+        {
+            Console.Error.WriteLine(
+                $"raftqueue: the job stays blocked until you retry {ids}. To start over without its earlier children, cancel "
+                    + "it, run 'raftqueue job change ID --clear-resume-state', and retry it again."
+            );
+        }
     }
 
     private static async Task<int> RetryFromAsync(ClientCommand run, JobInfo job, string step)

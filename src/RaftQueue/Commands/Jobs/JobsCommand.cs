@@ -125,14 +125,15 @@ internal sealed class JobsCommand
             HelpName = "QUEUE",
             Required = true,
         };
-        Symbol[] own =
-            action == BulkAction.Move ? [all, to]
-            : action == BulkAction.Cancel ? [all, chosen._tree]
-            : [all];
+        // The parser would otherwise mistake the option for the queue, and report the id as unknown.
+        chosen._tree.Hidden = action != BulkAction.Cancel;
+        Symbol[] own = action == BulkAction.Move ? [all, to, chosen._tree] : [all, chosen._tree];
         return ClientCommand.Build(name, description, [.. chosen.Symbols, .. own], async run =>
         {
             bool isAll = run.Parsed.GetValue(all);
             JobFilter filter = chosen.Filter(run.Parsed);
+            if (filter.Tree is not null && action != BulkAction.Cancel)
+                throw new UsageException("--tree only lists or cancels jobs, and a tree's cancellation cannot be undone.");
             if (!isAll && filter.ToQuery().Length == 0)
                 throw new UsageException(
                     "no jobs selected. Specify a QUEUE or a filter such as --state or --type, "

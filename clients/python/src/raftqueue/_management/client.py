@@ -86,7 +86,7 @@ class Management(abc.ABC):
     async def cancel_tree(self, job_id: str) -> str:
         """Starts to cancel a job, the children of its waits at any depth, and their events. Returns the operation's id.
 
-        Once `wait_for_operation` has returned, none of those jobs starts. Follow-up jobs and shared events are not affected.
+        Once `wait_for_operation` has returned, none of them is leased again. Follow-up jobs and shared events are not affected.
         """
         body = encode({"action": "cancel", "filter": {"tree": job_id}})
         return str((await self._request("POST", "/v1/jobs/bulk", body))["operation"])
@@ -198,6 +198,9 @@ class Management(abc.ABC):
         await self._delete(path_of("limits", name), "not_found")
 
     async def _send_message(self, path: str, payload: object, **fields: object) -> SentMessage:
+        # A webhook's raw body would arrive as Base64 text, which no receive of the parsed type can read.
+        if isinstance(payload, bytes):
+            raise TypeError("A message's payload cannot be bytes. Pass json.loads(payload), or decode it to text.")
         data = await self._request("POST", path + "/messages", encode(without_none({"payload": dump_payload(payload), **fields})))
         return SentMessage(data["job"], data["index"], data.get("duplicate", False))
 

@@ -21,9 +21,9 @@ def require(claim, holds):
         raise Failure(f"it is not true that {claim}")
 
 
-def until(claim, probe):
+def until(claim, probe, timeout_seconds=TIMEOUT_SECONDS):
     """Calls `probe` until it returns a true value, and returns that value."""
-    deadline = time.monotonic() + TIMEOUT_SECONDS
+    deadline = time.monotonic() + timeout_seconds
     while not (value := probe()):
         if time.monotonic() > deadline:
             raise Failure(f"timed out waiting until {claim}")

@@ -5,7 +5,7 @@ import signal
 import threading
 import time
 
-from waiting import until
+from waiting import TIMEOUT_SECONDS, until
 
 from .execution import FAILURE, LOST_LEASE, STOP
 from .responses import MAX_ATTEMPTS, kind_of
@@ -70,7 +70,9 @@ class World:
             job = self._trial.cluster.job(execution.id)
             return job["state"] in ("succeeded", "dead") and [job]
 
-        return until(f"job {execution.id} ends (interrupted by {execution.interruption} at {execution.position})", ended)[0]
+        # All executions of a program share one worker, so the first one ends only when most of the others' work is done.
+        claim = f"job {execution.id} ends (interrupted by {execution.interruption} at {execution.position})"
+        return until(claim, ended, timeout_seconds=5 * TIMEOUT_SECONDS)[0]
 
     def _start_worker(self):
         with self._lock:

@@ -91,7 +91,8 @@ class World:
 
     def _record_tokens(self, exchange):
         if exchange.granted:
-            self._tokens |= {job["id"]: job["lease"]["token"] for job in exchange.response["jobs"]}
+            # A branch can outlive its failed run, and its interruption must not end the next run's lease.
+            self._tokens |= {(job["id"], job["lease"]["fence"]): job["lease"]["token"] for job in exchange.response["jobs"]}
 
     def _on_event(self, event):
         if event["event"] != "ask":
@@ -102,7 +103,7 @@ class World:
             if label == execution.position and not execution.interrupted_fence:
                 interruption, execution.interrupted_fence = execution.interruption, event["fence"]
             if interruption == LOST_LEASE:  # The handler continues, but the cluster stores nothing more, as after a crash.
-                release = {"token": self._tokens[execution.id], "delayMs": 500}
+                release = {"token": self._tokens[execution.id, event["fence"]], "delayMs": 500}
                 self._trial.cluster.call("POST", "/v1/leases/release", {"releases": [release]})
             if interruption != FAILURE and (completion := _COMPLETIONS.get(kind_of(label))):
                 self._trial.cluster.call("POST", f"/v1/jobs/{event['argument']}/complete", completion)

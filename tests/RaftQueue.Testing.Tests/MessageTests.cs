@@ -61,8 +61,9 @@ public sealed class MessageTests
             await (
                 job.Pattern switch
                 {
-                    "race" => Task.WhenAny(ReceiveAsync("a"), ReceiveAsync("b")),
-                    "beside a step" => Task.WhenAll(ReceiveAsync("a"), context.StepAsync("b", () => Task.CompletedTask)),
+                    // The first call must be unable to finish before the second one, which would make them sequential.
+                    "race" => Task.WhenAny(context.ReceiveAsync<int>("a", "missing", Day), ReceiveAsync("b")),
+                    "beside a step" => ReceiveBesideAStepAsync(),
                     "in a step" => context.StepAsync("b", () => ReceiveAsync("a")),
                     "another type" => context.ReceiveAsync<Purchase>("a", "paid", Day),
                     "parent" => context.WaitForJobsAsync("children", [new Purchase("plain")]),
@@ -71,6 +72,14 @@ public sealed class MessageTests
             );
 
             Task ReceiveAsync(string name) => context.ReceiveAsync<int>(name, "paid", Day);
+
+            Task ReceiveBesideAStepAsync()
+            {
+                var called = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                Task both = Task.WhenAll(context.StepAsync("b", () => called.Task), ReceiveAsync("a"));
+                called.SetResult();
+                return both;
+            }
         }
     }
 }

@@ -65,7 +65,8 @@ internal sealed class Cluster : IDisposable
         long start = Stopwatch.GetTimestamp();
         while (Stopwatch.GetElapsedTime(start) < limit)
         {
-            if (All.FirstOrDefault(node => node.Cluster() is { IsCaughtUp: true }) is { } leader)
+            // A leader that was frozen reports its old view until it hears from its successor.
+            if (Leader() is { } leader && leader.Cluster() is { IsCaughtUp: true })
                 return leader;
             Thread.Sleep(20);
         }

@@ -70,7 +70,11 @@ internal abstract class ClusterNode(int id, Uri address) : IDisposable
                 .All(member =>
                     member.GetProperty("reachable").GetBoolean() && member.GetProperty("matchIndex").GetInt64() == last
                 );
-        return new ClusterView(leader.ValueKind == JsonValueKind.Number ? leader.GetInt32() : 0, isCaughtUp);
+        return new ClusterView(
+            leader.ValueKind == JsonValueKind.Number ? leader.GetInt32() : 0,
+            shard.GetProperty("term").GetInt64(),
+            isCaughtUp
+        );
     }
 
     /// <summary>

@@ -25,7 +25,9 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
         for (int trial = 1; trial <= trials; trial++)
         {
             ClusterNode leader = cluster.WaitUntilCaughtUp();
-            Writer[] writers = [.. cluster.All.Where(node => node != leader).Select(node => new Writer(node, queue))];
+            ClusterNode[] survivors = [.. cluster.All.Where(node => node != leader)];
+            long? term = Term(survivors);
+            Writer[] writers = [.. survivors.Select(node => new Writer(node, queue))];
             Thread.Sleep(LeadIn);
             long gone = GetTimestamp();
             leader.Send(signal);
@@ -40,6 +42,7 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
                 confirmed
             );
             Thread.Sleep(LeadOut);
+            verdict.Check($"{name} {trial}: the survivors elect a new leader", Term(survivors) > term);
             Confirmation[] all = [.. writers.SelectMany(writer => writer.Stop()).OrderBy(confirmation => confirmation.Received)];
             foreach (Confirmation confirmation in all)
                 Confirmed.Add(confirmation.Job);
@@ -76,6 +79,8 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
             $"  enqueues rejected {rejected:N0}, outcome unknown {unknown:N0}, confirmed so far {Confirmed.Count:N0}"
         );
     }
+
+    private static long? Term(ClusterNode[] nodes) => nodes.Max(node => node.Cluster()?.Term);
 
     private static bool WaitForBoth(Writer[] writers, long timestamp)
     {

@@ -4,7 +4,10 @@ using System.Text.RegularExpressions;
 namespace RaftQueue.Harness;
 
 /// <summary>The time until restarted nodes were ready, and the most log entries that any of them replayed.</summary>
-/// <param name="ReplayedEntries">Null if no node logged a replay. Nodes log only replays of at least 100 entries.</param>
+/// <param name="ReplayedEntries">
+/// Null if no node has logged a replay. A node logs only a replay of at least 100 entries, and only when it has caught up, which
+/// under load can be long after it is ready.
+/// </param>
 internal sealed partial record RestartResult(TimeSpan Elapsed, long? ReplayedEntries)
 {
     private static readonly TimeSpan LogFlushDelay = TimeSpan.FromMilliseconds(500);
@@ -23,7 +26,7 @@ internal sealed partial record RestartResult(TimeSpan Elapsed, long? ReplayedEnt
 
     public override string ToString() =>
         $"ready after {Elapsed.TotalSeconds:0.00} s, "
-        + (ReplayedEntries is { } entries ? $"{entries:N0} entries replayed" : "fewer than 100 entries replayed");
+        + (ReplayedEntries is { } entries ? $"{entries:N0} entries replayed" : "no replay logged");
 
     [GeneratedRegex(@"caught up by applying (?<count>\d+) entries", RegexOptions.None, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex ReplayMessage();

@@ -78,6 +78,50 @@ public sealed class ListenerTests(TestNode node) : IClassFixture<TestNode>
         }
     }
 
+    /// <summary>Once a flood has filled the accept queue, no request reaches an admission queue that could shed it.</summary>
+    [Fact]
+    public async Task AHostIsDivertedIfItsCallersKeepLeavingTheAcceptQueue()
+    {
+        var clock = new ManualClock();
+        using var server = new ServerContext(node.Host.Node, node.Host.Server.Options, clock, NullLogger.Instance, new(0, clock));
+        server.Admission.QueueOf("GET /v1/queues/*", isStatus: false);
+        using Socket listener = WebHosting.CreateListenSocket(new IPEndPoint(IPAddress.Loopback, 0));
+        listener.Listen();
+        using var flood = new FloodBacklog(listener, NullLogger.Instance);
+        using var gate = new PlainGate(server, flood, isHttp: true);
+
+        // The callers of a single stall all leave at once.
+        await AddDepartedAsync("127.0.0.2", count: 20, TimeSpan.Zero);
+        Assert.Equal((20, false), (server.Admission.AbandonedCount, server.Admission.IsShedding));
+
+        await AddDepartedAsync("127.0.0.3", count: 7, TimeSpan.FromMilliseconds(500));
+        Assert.Equal((true, false), (server.Admission.IsShedding, flood.IsActive));
+
+        await AddDepartedAsync("127.0.0.2", count: 8, TimeSpan.FromMilliseconds(500));
+        Assert.True(flood.IsActive);
+
+        async Task AddDepartedAsync(string host, int count, TimeSpan interval)
+        {
+            List<Socket> sockets = [];
+            for (int i = 0; i < count; i++)
+            {
+                using var client = new TcpClient(new IPEndPoint(IPAddress.Parse(host), 0));
+                await client.ConnectAsync((IPEndPoint)listener.LocalEndPoint!);
+                await client.Client.SendAsync("GET /v1/queues/q HTTP/1.1\r\nHost: localhost\r\n\r\n"u8.ToArray());
+                sockets.Add(await listener.AcceptAsync());
+            }
+
+            await Eventually.TrueAsync(() =>
+                sockets.TrueForAll(each => TcpState.Of(each) is { IsClosed: true, DataAgeMs: > 300 })
+            );
+            foreach (Socket socket in sockets)
+            {
+                clock.Advance(interval);
+                gate.Add(socket);
+            }
+        }
+    }
+
     /// <summary>Without free descriptors, every accept fails until the gate closes or passes on its connections.</summary>
     [Fact]
     public async Task HeldConnectionsAreServedWhileAcceptingFails()

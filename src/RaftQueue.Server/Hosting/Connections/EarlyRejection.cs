@@ -19,6 +19,7 @@ internal sealed class EarlyRejection(ServerContext server, FloodBacklog flood)
     private static readonly Response EmptyResponse = new([]);
 
     private readonly byte[] _buffer = new byte[64 * 1024];
+    private readonly DroppedConnections _dropped = new(server.Admission, flood);
 
     public enum Result
     {
@@ -32,9 +33,10 @@ internal sealed class EarlyRejection(ServerContext server, FloodBacklog flood)
         Ended,
     }
 
-    public Result Apply(Socket socket, bool hasCallerLeft, bool mayKeepOpen)
+    public Result Apply(Socket socket, TcpState state, bool mayKeepOpen)
     {
-        if (!hasCallerLeft && !server.Admission.IsShedding)
+        _dropped.Sweep();
+        if (!state.IsClosed && !server.Admission.IsShedding)
             return Result.Passed;
         socket.Blocking = false;
         Span<byte> received = _buffer.AsSpan(0, socket.Receive(_buffer, SocketFlags.Peek, out SocketError error));
@@ -48,9 +50,9 @@ internal sealed class EarlyRejection(ServerContext server, FloodBacklog flood)
             || server.Admission.FindQueue(route) is not { } queue
         )
             return Result.Passed;
-        if (hasCallerLeft)
+        if (state.IsClosed)
         {
-            server.Admission.CountAbandoned();
+            _dropped.Record(socket, state, route, shareName);
             return Result.Ended;
         }
 

@@ -27,7 +27,7 @@ internal sealed class PlainGate(ServerContext server, FloodBacklog flood, bool i
     public void Add(Socket socket)
     {
         if (isHttp)
-            Examine(socket, TcpState.Of(socket).IsClosed);
+            Examine(socket, TcpState.Of(socket));
         else
             _passed.Enqueue(socket);
     }
@@ -41,7 +41,7 @@ internal sealed class PlainGate(ServerContext server, FloodBacklog flood, bool i
         foreach (Socket socket in readable)
         {
             _held.Remove(socket);
-            Examine(socket, hasCallerLeft: false); // saves a system call, because the next read reveals a closed connection
+            Examine(socket, state: default); // saves a system call, because the next read reveals a closed connection
         }
 
         // Kestrel gets the idle connections, because closing one could cut off a request that is on its way.
@@ -61,9 +61,9 @@ internal sealed class PlainGate(ServerContext server, FloodBacklog flood, bool i
             socket.Dispose();
     }
 
-    private void Examine(Socket socket, bool hasCallerLeft)
+    private void Examine(Socket socket, TcpState state)
     {
-        EarlyRejection.Result result = _rejection.Apply(socket, hasCallerLeft, mayKeepOpen: _held.Count < MaxHeld);
+        EarlyRejection.Result result = _rejection.Apply(socket, state, mayKeepOpen: _held.Count < MaxHeld);
         if (result == EarlyRejection.Result.Passed)
             _passed.Enqueue(socket);
         else if (result == EarlyRejection.Result.Held)

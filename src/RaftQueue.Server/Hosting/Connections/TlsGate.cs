@@ -1,6 +1,4 @@
-using System.Net;
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 
 namespace RaftQueue.Server.Hosting;
 
@@ -11,15 +9,11 @@ internal sealed class TlsGate(NodeAdmission admission, FloodBacklog flood) : ICo
     private const int PauseFactor = 4;
 
     private const int MaxPauseMs = 250;
-    private const int MinFloodConnections = 8;
-    private const long MinPatienceMs = 300;
-    private const long GraceMs = 1_000;
 
     private readonly WaitingHandshakes<Socket> _waiting = new();
-    private readonly Dictionary<IPAddress, int> _dropsByHost = [];
+    private readonly DroppedConnections _dropped = new(admission, flood);
     private long? _startedAtMs;
     private long _pausedUntilMs;
-    private (long FirstMs, long LastMs) _timeouts;
 
     public int ConnectionsPerTurn => Math.Max(1, Environment.ProcessorCount / 2);
 
@@ -27,12 +21,11 @@ internal sealed class TlsGate(NodeAdmission admission, FloodBacklog flood) : ICo
 
     public bool NeedsMore => true;
 
-    public void Add(Socket socket) => _waiting.Add(socket, HostOf(socket), admission.NowMs);
+    public void Add(Socket socket) => _waiting.Add(socket, DroppedConnections.HostOf(socket), admission.NowMs);
 
     public void Poll()
     {
-        if (!admission.IsShedding || _dropsByHost.Count > WaitingHandshakes<Socket>.MaxCount)
-            _dropsByHost.Clear();
+        _dropped.Sweep();
         while (_waiting.TakeExpired(admission.NowMs, static socket => TcpState.Of(socket).IsClosed) is { } expired)
             Drop(expired);
     }
@@ -43,7 +36,7 @@ internal sealed class TlsGate(NodeAdmission admission, FloodBacklog flood) : ICo
         if (_startedAtMs is { } startedAtMs && admission.IsShedding)
             _pausedUntilMs = nowMs + Math.Min(PauseFactor * (nowMs - startedAtMs), MaxPauseMs);
         _startedAtMs = null;
-        while (nowMs >= _pausedUntilMs && _waiting.TakeNext(_dropsByHost) is { } next)
+        while (nowMs >= _pausedUntilMs && _waiting.TakeNext(_dropped.CountByHost) is { } next)
         {
             if (!TcpState.Of(next).IsClosed)
             {
@@ -63,30 +56,9 @@ internal sealed class TlsGate(NodeAdmission admission, FloodBacklog flood) : ICo
             socket.Dispose();
     }
 
-    private static IPAddress HostOf(Socket socket) => ((IPEndPoint)socket.RemoteEndPoint!).Address;
-
-    /// <summary>
-    /// Returns whether callers have kept timing out. Handshakes alone can overload a node, and then no admission queue notices.
-    /// </summary>
-    private bool RecordTimeout()
-    {
-        long nowMs = admission.NowMs;
-        _timeouts = (nowMs - _timeouts.LastMs > GraceMs ? nowMs : _timeouts.FirstMs, nowMs);
-        return nowMs - _timeouts.FirstMs > GraceMs;
-    }
-
     private void Drop(Socket socket)
     {
-        TcpState state = TcpState.Of(socket);
-        if (state.IsClosed && !(state.DataAgeMs >= MinPatienceMs && RecordTimeout()))
-            admission.CountAbandoned();
-        else
-            admission.CountShed("TLS handshakes", shareName: "");
-        if (
-            admission.IsShedding
-            && ++CollectionsMarshal.GetValueRefOrAddDefault(_dropsByHost, HostOf(socket), out _) >= MinFloodConnections
-        )
-            flood.Divert(socket);
+        _dropped.Record(socket, TcpState.Of(socket), "TLS handshakes", shareName: "");
         socket.Dispose();
     }
 }

@@ -97,6 +97,21 @@ public sealed class StepErrorTests : ResumingFixture
         );
     }
 
+    /// <summary>The keeper may store the state after any change, and the step then waits for no further write.</summary>
+    [Fact]
+    public async Task ContinuingAfterAnErrorIsOneChangeOfTheState()
+    {
+        long changes = 0;
+        await RunAsync(async () =>
+        {
+            await Assert.ThrowsAsync<StepException>(() => Step("card", Declined));
+            UnsentState state = Context.RunningJob.State!;
+            long before = state.Sequence;
+            changes = await Context.StepAsync("count", () => Task.FromResult(state.Sequence - before));
+        });
+        Assert.Equal(1, changes);
+    }
+
     [Theory]
     [InlineData("wait")]
     [InlineData("sleep")]

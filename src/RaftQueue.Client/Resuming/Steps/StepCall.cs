@@ -82,10 +82,10 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
         _hadProgressed = run.HasProgressed;
         _predecessors = Array.FindAll(Caller.RunningAtFailure, Caller.PendingSteps.Contains);
         ResumeDocument marked = run.Failures.MarkContinued(run.Document);
-        if (!ReferenceEquals(marked, run.Document))
-            run.RecordBranch(marked, $"The call of {_step}");
         ResumeDocument numbered = run.Failures.NumberCall(marked, _step.Key!);
-        if (!ReferenceEquals(numbered, marked))
+        if (!ReferenceEquals(marked, run.Document))
+            run.RecordBranch(numbered, $"The call of {_step}");
+        else if (!ReferenceEquals(numbered, marked))
             run.Change(numbered);
     }
 

@@ -20,9 +20,13 @@ differs() { # differs NAME NAME: prints the first entry of each log after which 
 
 agrees() { hash_logs current . Release && ! differs previous current; }
 
-# The mutant build has another root page, so it is compared with itself.
+# The mutant build has another root page, so it is compared with itself. The mutant's fault can violate an invariant, which ends
+# its replay. That alone is no difference: a hash must differ in the entries that the mutant has applied.
 reveals() { # reveals MUTANT
-  hash_logs unmutated out/mutants Mutants && RAFTQUEUE_MUTANT="$1" hash_logs "$1" out/mutants Mutants && differs unmutated "$1"
+  hash_logs unmutated out/mutants Mutants || return
+  RAFTQUEUE_MUTANT="$1" hash_logs "$1" out/mutants Mutants || echo "        the mutant's replay ended early"
+  sed -i "$(($(wc -l <"$scratch/$1") + 1)),\$d" "$scratch/unmutated" "$scratch/$1"
+  differs unmutated "$1"
 }
 
 on_failure() { echo "        replay: $0 $seeds. See \"Changing what is stored\" in docs/internals/development.md."; }

@@ -13,10 +13,13 @@ conforms() { # conforms SOURCE-DIRECTORY PROGRAM-DIRECTORY
 
 previous="$(tests/scripts/previous-release.sh program)" || abort "the previous release builds"
 publish "$scratch/bin"
-# The driver of 1.0.0 allows a whole round of generated programs only the time of one wait, which a slow machine exceeds.
-RAFTQUEUE_BUILT="" RAFTQUEUE_CONFORMANCE_TIMEOUT_SECONDS="${RAFTQUEUE_CONFORMANCE_TIMEOUT_SECONDS:-300}" \
-  check "the previous release's clients work with this release's nodes" conforms "$previous" "$scratch/bin"
+RAFTQUEUE_BUILT="" check "the previous release's clients work with this release's nodes" conforms "$previous" "$scratch/bin"
 check "this release's clients work with the previous release's nodes" conforms . "$previous/out/program"
-options=(--begun-by "$previous" --scenario generated_programs --programs 24 --scenario earlier_worker_leaves_a_receiving_job)
+options=(--begun-by "$previous" --scenario generated_programs --programs 24)
 check "this release's workers resume the jobs that the previous release's workers began" conforms . "$scratch/bin"
+oldest="$(tests/scripts/previous-release.sh --oldest program)" || abort "the oldest release builds"
+options=(--scenario ordered_handler_gets_single_jobs_from_an_older_cluster --scenario receive_is_postponed_in_an_older_cluster)
+check "this release's workers do without the features that the oldest release's nodes lack" conforms . "$oldest/out/program"
+options=(--begun-by "$oldest" --scenario earlier_worker_leaves_a_receiving_job)
+check "the oldest release's workers leave the jobs that they cannot resume" conforms . "$scratch/bin"
 finish

@@ -1,12 +1,16 @@
 #!/usr/bin/env bash
-# Extracts the release that tests/previous-release.txt names from the repository's history, builds the requested parts, and prints
+# Extracts the newest release in tests/previous-release.txt from the repository's history, builds the requested parts, and prints
 # the directory, which is a cache. The parts are "program", the native executable in out/program, and "packages", the libraries in
 # out/packages, without the server's assemblies that two of them bundle.
 #
-# Usage: previous-release.sh [PART…]
+# Usage: previous-release.sh [--oldest | --version VERSION] [PART…]
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-read -r version commit < <(grep -v '^#' tests/previous-release.txt)
+select=(head -1)
+[ "${1:-}" != --oldest ] || { select=(tail -1) && shift; }
+[ "${1:-}" != --version ] || { select=(grep "^$2 ") && shift 2; }
+read -r version commit < <(grep -v '^#' tests/previous-release.txt | "${select[@]}") ||
+  { echo "tests/previous-release.txt does not list that release." >&2 && exit 1; }
 directory="$PWD/out/previous/$commit"
 unset RAFTQUEUE_PUBLISHED RAFTQUEUE_BUILT
 

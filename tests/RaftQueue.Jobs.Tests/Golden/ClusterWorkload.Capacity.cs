@@ -43,8 +43,23 @@ internal sealed partial class ClusterWorkload
         }
 
         DeferFollowUps();
+        DeferRestOfSequence();
         RemoveHistory();
         SpendWorkBudget();
+    }
+
+    /// <summary>Acks an ordered batch whose second job has a follow-up job for which no queue can be created.</summary>
+    private void DeferRestOfSequence()
+    {
+        string queue = QueueOf(0, "deferred");
+        cluster.Enqueue(queue, Jobs(3, _ => new() { Group = "g" }));
+        List<LeaseToken> tokens = [];
+        byte[] lease = Bodies.Lease([queue], 3, orderedBatchTypes: ["*"]);
+        ResultText.Of(CommandType.Lease, false, cluster.Run(queue, CommandType.Lease, lease), tokens: tokens);
+        ModelFollowUp next = new(QueueOf(0, "bounded-third"), new PlainJob());
+        ModelItem[] acks = [.. tokens.Select((token, i) => new ModelItem(token) { FollowUps = i == 1 ? [next] : [] })];
+        cluster.Run(queue, CommandType.Ack, ItemBodies.Of(CommandType.Ack, acks));
+        DeleteQueue(queue);
     }
 
     /// <summary>Rewrites a full log until the remaining items of the command are deferred.</summary>

@@ -18,6 +18,9 @@ public sealed class CompatibilitySuites(ITestOutputHelper output) : ScriptSuite(
     [Fact, Suite("upgrade", Tier.All)]
     public void Upgrade() => Script("jepsen-style-tests/faults/upgrade/run.sh", needs: "git");
 
+    [Fact, Suite("upgrade-oldest", Tier.All)]
+    public void UpgradeOldest() => Script("jepsen-style-tests/faults/upgrade/run.sh --oldest", needs: "git");
+
     [Fact, Suite("upgrade-compose", Tier.All)]
     public void UpgradeCompose() =>
         Script("jepsen-style-tests/faults/compose/upgrade.sh", needs: $"{Docker} git python3-aiohttp");

@@ -321,6 +321,7 @@ public sealed class ShardGroundTruth
     private void Reconcile(Operation call, string response, int position)
     {
         var index = new LogIndex(_model.Index);
+        call.IsRetryOfBlockedJob = _model.Last.IsRetryOfBlockedJob;
         if (
             call.WaitsForCapacity
             && call.Index != index

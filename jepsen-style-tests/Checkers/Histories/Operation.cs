@@ -290,6 +290,10 @@ public sealed class Operation
     [JsonIgnore]
     public bool FoundInLog { get; set; }
 
+    /// <summary>Whether the log shows that a retry found its job blocked, and therefore did not restart it.</summary>
+    [JsonIgnore]
+    public bool IsRetryOfBlockedJob { get; set; }
+
     /// <summary>Whether the call took effect as requested, according to its response or the log.</summary>
     [JsonIgnore]
     public bool IsOk => (End == OperationEnd.Applied || FoundInLog) && Code == ResultCode.Ok;

@@ -75,7 +75,8 @@ public static class FenceChecker
     }
 
     /// <summary>
-    /// Checks that a lease token has no effect after the job was manually retried, cancelled by force, or given a new payload.
+    /// Checks that a lease token has no effect after a retry has restarted the job, or after the job was cancelled by force or
+    /// given a new payload.
     /// </summary>
     private static void CheckInvalidatedTokens(
         RunRecord record,
@@ -86,7 +87,9 @@ public static class FenceChecker
     {
         List<Operation> changes =
         [
-            .. record.CallsByJob[job].Where(call => call is { Kind: OperationKind.Retry, IsOk: true, Replayed: false }),
+            .. record
+                .CallsByJob[job]
+                .Where(call => call is { Kind: OperationKind.Retry, IsOk: true, Replayed: false, IsRetryOfBlockedJob: false }),
             .. record.CallsByJob[job].Where(call => call is { IsForced: true, IsOk: true, Replayed: false }),
             .. record
                 .CallsByJob[job]

@@ -50,12 +50,12 @@ public sealed partial class JobModel
     /// <summary>Makes a job due now without changing its position in its group.</summary>
     private void MakeDueInPlace(ModelJob job)
     {
-        (bool, bool, long?) position = (job.IsReleasedHead, job.HasJoinedGroupEarly, Math.Min(job.DueInGroupAt, Now));
+        (bool, long?, long?) position = (job.IsReleasedHead, job.JoinedGroupEarlyAt, Math.Min(job.DueInGroupAt, Now));
         if (job.HasGroupSlot)
             WaitUntil(job, Now, retry: false);
         else
             job.RunAt = Now;
-        (job.IsReleasedHead, job.HasJoinedGroupEarly, job.DueBeforeReplacement) = position;
+        (job.IsReleasedHead, job.JoinedGroupEarlyAt, job.DueBeforeReplacement) = position;
         Coverage.Add("replaced jobs that kept their position in their group");
     }
 

@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -125,22 +126,11 @@ public sealed partial class JobModel
         if (items.Any(IsForbidden))
             return Forbidden();
         var rows = new List<string>();
+        List<(ModelJob Job, ResultCode Code)> deferred = [];
         foreach (ModelItem sent in items.Select(WithoutCancelledWait))
         {
             ModelItem item = sent.ThenOnlyIfDead && !IsFatal(sent) ? sent with { FollowUps = [] } : sent;
-            if (
-                item.FollowUps.Count + item.DependsOn.Count > 0
-                && IsTokenValid(item.Token, verb, out ModelJob? ending, out _)
-                && (
-                    RejectionOfWait(ending!, item)
-                    ?? Rejection(
-                        item.FollowUps,
-                        verb == "ack" && ending!.WindowEnd is null ? ending : null,
-                        ending!.CancelRequested
-                    )
-                )
-                    is { } rejection
-            )
+            if (RejectionOf(item, verb, deferred) is { } rejection)
             {
                 Last.Statuses.Add(rejection.Code.DefersItem() ? LeaseVerbStatus.Deferred : LeaseVerbStatus.Rejected);
                 rows.Add($"{Last.Statuses[^1]} {rejection.Code} {rejection.Position}");
@@ -175,6 +165,30 @@ public sealed partial class JobModel
         }
 
         return Accept(key, Rows(rows), isRepeatable: true);
+    }
+
+    /// <summary>Returns why an item with a valid token has no effect, or null if it is applied.</summary>
+    /// <param name="deferred">The members of ordered batches whose items this command has deferred.</param>
+    private (ResultCode Code, int Position)? RejectionOf(ModelItem item, string verb, List<(ModelJob, ResultCode)> deferred)
+    {
+        bool hasLinks = item.FollowUps.Count + item.DependsOn.Count > 0;
+        if ((!hasLinks && deferred.Count == 0) || !IsTokenValid(item.Token, verb, out ModelJob? job, out _))
+            return null;
+        foreach ((ModelJob other, ResultCode code) in deferred)
+        {
+            if (other.Queue != job!.Queue || other.Group != job.Group || other.KeptPosition >= job.KeptPosition)
+                continue;
+            Coverage.Add("outcomes deferred with an earlier one of their ordered batch");
+            return (code, LeaseVerbRow.EarlierJob);
+        }
+
+        if (!hasLinks)
+            return null;
+        (ResultCode Code, int Position)? rejection = RejectionOfWait(job!, item)
+            ?? Rejection(item.FollowUps, verb == "ack" && job!.WindowEnd is null ? job : null, job!.CancelRequested);
+        if (rejection?.Code.DefersItem() == true && job!.KeptPosition != 0 && Gates.DefersRestOfSequence)
+            deferred.Add((job, rejection.Value.Code));
+        return rejection;
     }
 
     /// <param name="failure">The state in which the job must end because a job that it waits for has already failed.</param>

@@ -79,7 +79,7 @@ public sealed partial class JobModel
         CoverLongJob(created, "move");
         if (move.HasJoinedGroup && created.Group is not null && created.RunAt > Now)
         {
-            created.HasJoinedGroupEarly = true;
+            created.JoinedGroupEarlyAt = Now;
             Groups.TryEnter(created, Now);
             OnJobChanged(created);
         }

@@ -134,6 +134,7 @@ public sealed partial class JobModel
             return Head(ResultCode.VersionMismatch);
         if (job.State == JobState.Blocked && resumeState is null)
         {
+            Last.IsRetryOfBlockedJob = true;
             if (force && job.AwaitsDependencies)
                 Refresh(job, force);
             if (force && job is { AwaitsDependencies: true, Unmet.Count: 0 })

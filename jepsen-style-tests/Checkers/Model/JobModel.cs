@@ -488,7 +488,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         job.RunAt = runAt;
         job.IsReleasedHead = (job.Waits.Count > 0 || job.Attempt > 0) && job.HasGroupSlot;
-        job.HasJoinedGroupEarly = false;
+        job.JoinedGroupEarlyAt = null;
         job.DueBeforeReplacement = null;
         if (job.IsExternal)
             job.Reason = JobReason.External;

@@ -54,6 +54,21 @@ public sealed class RetryAndBulkCheckerTests
         }
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void P2ARetryInvalidatesALateAckOnlyIfItRestartsTheJob(bool wasBlocked)
+    {
+        HistoryBuilder history = new();
+        history.Enqueue(2, (50, 60), 8);
+        history.Lease(2, (62, 65), 9, 2);
+        Operation retry = Call(history, OperationKind.Retry, 90, HistoryBuilder.Job(2));
+        retry.IsRetryOfBlockedJob = wasBlocked;
+        history.Add(retry, 11);
+        history.Ack(2, (100, 110), 12, 2);
+        Expect(wasBlocked, "P2", "took effect after", FenceChecker.Check, history);
+    }
+
     [Fact]
     public void P3AnAckIsFinalUntilAManualRetry()
     {

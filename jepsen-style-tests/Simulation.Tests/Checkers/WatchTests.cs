@@ -42,6 +42,22 @@ public sealed class WatchTests
     }
 
     [Theory]
+    [InlineData(9, false)]
+    [InlineData(11, true)]
+    public void AMovedHeadJoinsAnOrderedBatchAtThePositionOfItsMove(long otherRunAtMs, bool mayStart)
+    {
+        var moved = new ModelJob
+        {
+            Queue = _queue,
+            State = JobState.Blocked,
+            JoinedGroupEarlyAt = 10,
+            RunAt = 50,
+        };
+        var other = new ModelJob { Queue = _queue, RunAt = otherRunAtMs };
+        Assert.Equal(mayStart, GroupWatch.FindViolation(moved, [other, moved], NowMs) is null);
+    }
+
+    [Theory]
     [InlineData("aba", true)]
     [InlineData("baa", true)]
     [InlineData("aab", false)]

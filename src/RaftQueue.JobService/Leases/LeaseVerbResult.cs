@@ -9,7 +9,7 @@ namespace RaftQueue.JobService;
 /// <param name="RemainingMs">For an extend, the time until the lease expires.</param>
 /// <param name="FollowUps">The ids of the follow-up jobs. See <see cref="Jobs.Views.LeaseVerbRow.FollowUps"/>.</param>
 /// <param name="Rejected">
-/// The index of the follow-up job that was rejected, -1 for the dependencies of a release, or null if nothing was.
+/// What was rejected, as in <see cref="Jobs.Views.LeaseVerbRow.Rejected"/>, or null if nothing was.
 /// </param>
 public readonly record struct LeaseVerbResult(
     LeaseVerbState State,

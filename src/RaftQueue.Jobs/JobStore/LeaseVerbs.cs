@@ -20,6 +20,7 @@ internal sealed class LeaseVerbs(
 {
     private readonly JobLogs _logs = new(state);
     private readonly ResumeStates _resumeStates = new(state);
+    private readonly DeferredSequences _deferred = new(states.Groups);
 
     private bool _wasLate; // Whether the lease of the current item had expired.
     private bool _willRetry; // Whether the current nack has follow-ups and leaves its job another attempt.
@@ -68,6 +69,7 @@ internal sealed class LeaseVerbs(
         if (_entry.NeedsResult)
             writer.WriteRowsStart(command.Count);
         items = command.Items;
+        _deferred.Clear();
         for (int i = 0; i < command.Count; i++)
         {
             // No client would repeat a revocation, whose work is bounded by that of its lease request.
@@ -349,7 +351,7 @@ internal sealed class LeaseVerbs(
     )
     {
         bool hasLinks = !next.IsEmpty || !awaited.IsEmpty;
-        if (hasLinks && IsRejected(lease, end, next, awaited, writer))
+        if (FollowsDeferred(lease, end, writer) || (hasLinks && IsRejected(lease, end, next, awaited, writer)))
         {
             (job, queue) = (default, null!);
             return false;
@@ -401,9 +403,30 @@ internal sealed class LeaseVerbs(
             code = followUps.Check(jobs, job, succeeding: freesItsKey ? lease.Slot : 0, runsAgain, out rejectedIndex);
         if (code == ResultCode.Ok)
             return false;
+        if (code.DefersItem() && _state.Gates.DefersRestOfSequence)
+            _deferred.Add(queue, lease.Slot, job, code);
+        Reject(code, rejectedIndex, writer);
+        return true;
+    }
+
+    /// <summary>Returns whether a valid operation is deferred with that of an earlier job of its ordered batch.</summary>
+    private bool FollowsDeferred(LeaseReference lease, LeaseEnd end, in MessagePackWriter writer)
+    {
+        if (
+            _deferred.IsEmpty
+            || !IsValidCall(lease, end, out JobRecord job, out QueueState queue, out _)
+            || _deferred.Find(queue, lease.Slot, job) is not { } code
+        )
+            return false;
+        Reject(code, LeaseVerbRow.EarlierJob, writer);
+        return true;
+    }
+
+    private void Reject(ResultCode code, int rejectedIndex, in MessagePackWriter writer)
+    {
         _entry.MixOutcome((ulong)code << 8);
         if (!_entry.NeedsResult)
-            return true;
+            return;
         RecordWriter row = writer.WriteRecordHeader(LeaseVerbRow.RequiredFields);
         writer.WriteInt64((byte)(code.DefersItem() ? LeaseVerbStatus.Deferred : LeaseVerbStatus.Rejected));
         row.BeginOptional(isPresent: false); // No follow-up job has an id.
@@ -411,7 +434,6 @@ internal sealed class LeaseVerbs(
         writer.WriteInt64((byte)code);
         row.BeginOptional(isPresent: true);
         writer.WriteInt64(rejectedIndex);
-        return true;
     }
 
     /// <summary>

@@ -32,6 +32,9 @@ public readonly record struct VersionGates(byte ClusterVersion)
     /// <summary>Whether a job can be cancelled together with its children.</summary>
     public bool HasTrees => ClusterVersion >= TreesVersion;
 
+    /// <summary>Whether an outcome that is deferred also defers those of its ordered batch's later jobs.</summary>
+    public bool DefersRestOfSequence => ClusterVersion >= 4;
+
     /// <summary>Whether an entry has set the version.</summary>
     public bool HasVersion => ClusterVersion != ClusterVersions.None;
 

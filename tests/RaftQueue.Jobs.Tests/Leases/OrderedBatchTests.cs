@@ -1,4 +1,5 @@
 using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs.Tests.Bulk;
 using RaftQueue.Jobs.Tests.Model;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.TestKit;
@@ -90,6 +91,35 @@ public sealed class OrderedBatchTests : IDisposable
             _shard.Ack(Lease().Single());
         _shard.Ack(expired[1]);
         Assert.Equal(remaining.Split(' '), Drain());
+    }
+
+    [Theory]
+    [InlineData(3, "0 1 2", "Succeeded Leased Succeeded")]
+    [InlineData(4, "0 1 2", "Succeeded Leased Leased")]
+    [InlineData(4, "1 2 0", "Succeeded Leased Leased")]
+    public void ADeferredAckDefersOnlyTheLaterJobsOfItsSequence(byte version, string order, string expected)
+    {
+        _shard.ClusterVersion = version;
+        _shard.Run(CommandType.Settings, Bodies.Settings(new() { Shards = 1 }));
+        Enqueue(Change, Change, Change, Change with { Group = "h" }, Change with { Group = "h" });
+        _shard.Run(CommandType.PutQuota, QuotaBodies.Put("next*", maxQueues: 1));
+        _shard.Enqueue("next-1", new PlainJob());
+        Dictionary<int, LeaseToken> tokens = Lease().ToDictionary(token => _ids.IndexOf(token.Job));
+        ModelItem[] acks =
+        [
+            .. $"{order} 3 4"
+                .Split(' ')
+                .Select(int.Parse)
+                .Select(job => new ModelItem(tokens[job]) { FollowUps = job == 1 ? [new("next-2", new PlainJob())] : [] }),
+        ];
+        _shard.Run(CommandType.Ack, ItemBodies.Of(CommandType.Ack, acks, idempotency: (1, 1)));
+        Assert.Equal($"{expected} Succeeded Succeeded", States());
+
+        _shard.Run(CommandType.PutQuota, QuotaBodies.Put("next*", maxQueues: 2));
+        _shard.Run(CommandType.Ack, ItemBodies.Of(CommandType.Ack, acks, idempotency: (1, 1)));
+        Assert.Equal(string.Join(' ', _ids.Select(_ => "Succeeded")), States());
+
+        string States() => string.Join(' ', _ids.Select(id => _shard.StateOf(id)));
     }
 
     [Fact]

@@ -16,7 +16,9 @@ public sealed class PermitLoanTests : IDisposable
     /// <summary>Set by jepsen-style-tests/compatibility/logs.sh, because random runs rarely reach these cases.</summary>
     private static readonly string? LogDirectory = Environment.GetEnvironmentVariable("RAFTQUEUE_SAVE_LOGS");
 
-    private readonly LoggedCluster _cluster = new(LogDirectory is null ? ClusterVersions.Newest : ClusterVersions.Oldest);
+    private readonly LoggedCluster _cluster = new(
+        LogDirectory is null ? ClusterVersions.Newest : (byte)(ClusterVersions.Newest - 1)
+    );
 
     public void Dispose()
     {

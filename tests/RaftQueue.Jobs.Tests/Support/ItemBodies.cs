@@ -8,7 +8,7 @@ namespace RaftQueue.Jobs.Tests.Support;
 /// <summary>Encodes the commands of long jobs from the reference model's inputs.</summary>
 public static class ItemBodies
 {
-    /// <summary>Encodes an extend, nack or release.</summary>
+    /// <summary>Encodes an extend, ack, nack or release.</summary>
     public static byte[] Of(CommandType type, IReadOnlyList<ModelItem> items, (int Key, int Body)? idempotency = null) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
@@ -18,6 +18,12 @@ public static class ItemBodies
                 {
                     if (type == CommandType.Extend)
                         Extend(item).Write(writer);
+                    else if (type == CommandType.Ack)
+                        new AckItem
+                        {
+                            Lease = LeaseReference.Of(item.Token),
+                            FollowUps = ModelFollowUp.Encode(item.FollowUps),
+                        }.Write(writer);
                     else if (type == CommandType.Nack)
                         Nack(item).Write(writer);
                     else

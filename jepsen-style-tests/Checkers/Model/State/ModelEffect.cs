@@ -10,6 +10,9 @@ public sealed class ModelEffect
 {
     public bool Replayed { get; set; }
 
+    /// <summary>Whether a retry succeeded without restarting its job, because the job was blocked.</summary>
+    public bool IsRetryOfBlockedJob { get; set; }
+
     public List<(ModelJob Job, bool Created, bool? Replaced)> Enqueued { get; } = [];
 
     public List<LeaseVerbStatus> Statuses { get; } = [];

@@ -84,10 +84,10 @@ public sealed class ModelJob
     public long GroupBlockedSince { get; set; }
 
     /// <summary>
-    /// Whether the job is the copy of a postponed head of a group, and joined its group when it was moved instead of at its due
-    /// time. Setting a new due time clears this.
+    /// If the job is the copy of a postponed head of a group, the time of its move, at which it joined its group before it was
+    /// due. Setting a new due time clears this.
     /// </summary>
-    public bool HasJoinedGroupEarly { get; set; }
+    public long? JoinedGroupEarlyAt { get; set; }
 
     /// <summary>
     /// The job's earlier due time, if a replacement let it keep its position in its group. Setting a new due time clears this.

@@ -7,9 +7,10 @@ namespace RaftQueue.Checkers.Model;
 /// its group is below the group's concurrency.
 /// </summary>
 /// <remarks>
-/// A job is ahead if it has started and is not finished, or if it became due earlier. The moved copy of a postponed head counts
-/// as started once it is no longer blocked. The check uses only job state that clients can see, not the model's own bookkeeping
-/// of groups. An external job never runs, so it is ahead of no job. A job that gave up its slot for a wait queues again.
+/// A job is ahead if it has started and is not finished, or if it became due earlier. The moved copy of a postponed head has the
+/// position of a job that became due at its move, and counts as started once it is no longer blocked. The check uses only job
+/// state that clients can see, not the model's own bookkeeping of groups. An external job never runs, so it is ahead of no job. A
+/// job that gave up its slot for a wait queues again.
 /// </remarks>
 public static class GroupWatch
 {
@@ -54,7 +55,7 @@ public static class GroupWatch
         ArgumentNullException.ThrowIfNull(job);
         if (HasStarted(job))
             return null; // checked at its first lease; it has occupied a slot of the group since then
-        long dueMs = Math.Min(job.DueInGroupAt, nowMs + 1);
+        long dueMs = job.JoinedGroupEarlyAt ?? Math.Min(job.DueInGroupAt, nowMs + 1);
         List<ulong> ahead =
         [
             .. group
@@ -78,5 +79,5 @@ public static class GroupWatch
     private static bool HasStarted(ModelJob job) =>
         job is { Attempt: > 0, HasYieldedSlot: false }
         || job.IsReleasedHead
-        || job is { HasJoinedGroupEarly: true, State: not JobState.Blocked };
+        || job is { JoinedGroupEarlyAt: not null, State: not JobState.Blocked };
 }

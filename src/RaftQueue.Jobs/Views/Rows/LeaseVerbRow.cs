@@ -12,7 +12,9 @@ namespace RaftQueue.Jobs.Views;
 /// call.
 /// </param>
 /// <param name="Rejection">Why a follow-up job was rejected.</param>
-/// <param name="Rejected">The index of the rejected follow-up job, or -1 if the dependencies of a release were rejected.</param>
+/// <param name="Rejected">
+/// The index of the rejected follow-up job, -1 if the dependencies of a release were rejected, or <see cref="EarlierJob"/>.
+/// </param>
 public readonly record struct LeaseVerbRow(
     LeaseVerbStatus Status,
     IReadOnlyList<string?>? FollowUps = null,
@@ -20,6 +22,9 @@ public readonly record struct LeaseVerbRow(
     int Rejected = 0
 )
 {
+    /// <summary>The item is deferred because the outcome of an earlier job of its ordered batch is.</summary>
+    public const int EarlierJob = -2;
+
     internal const int RequiredFields = 1;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out LeaseVerbRow row)

@@ -139,6 +139,12 @@ internal static class LeaseVerbReplies
     {
         reply.Member("retryAfterMs"u8, problem.RetryAfterMs!.Value);
         reply.Member("code"u8, problem.Code.Text);
+        if (followUp == Jobs.Views.LeaseVerbRow.EarlierJob)
+        {
+            reply.Member("detail"u8, $"The outcome of an earlier job of the ordered batch was not applied. {problem.Detail}");
+            return;
+        }
+
         reply.Member("detail"u8, $"/then/{followUp}: {problem.Detail}");
         reply.Member("pointer"u8, $"/then/{followUp}");
     }

@@ -244,6 +244,15 @@ public sealed class RaftQueueLeaseClient : IDisposable
     /// <summary>Returns how many of the first outcomes fit into one lease request, which is at least one.</summary>
     internal int CountThatFit(IEnumerable<object> outcomes) => _ack.CountThatFit(outcomes.Select(SizeOf));
 
+    /// <summary>Sends acks, nacks or reschedules, all of one kind, in one request that is never split.</summary>
+    internal Task<IReadOnlyList<LeaseResult>> SendTogetherAsync(object[] outcomes, CancellationToken cancellationToken) =>
+        outcomes[0] switch
+        {
+            Ack => _ack.SendAsync([.. outcomes.Cast<Ack>()], canBeSplit: true, cancellationToken),
+            Nack => _nack.SendAsync([.. outcomes.Cast<Nack>()], canBeSplit: true, cancellationToken),
+            _ => _reschedule.SendAsync([.. outcomes.Cast<Reschedule>()], canBeSplit: true, cancellationToken),
+        };
+
     private async Task<LeaseReply> SendLeaseRequestAsync(
         ApiRequest request,
         LeaseItems? finish,

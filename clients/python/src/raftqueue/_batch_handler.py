@@ -43,7 +43,7 @@ class BatchHandler:
     async def handle(self, job: RunningJob) -> Any:
         job._run = None  # Suspending one job would unwind the call for all of them.
         token = job.raw["lease"]["token"]
-        if job._sequence and list(job._sequence.arrivals).index(job.id) >= self.max_size:
+        if job._sequence and job._sequence.indexes[job.id] >= self.max_size:
             return UNHANDLED  # Waiting for the call would keep its slot from other groups.
         batch = self._join_sequence(job, job._sequence) if job._sequence else self._join(job, token)
         try:

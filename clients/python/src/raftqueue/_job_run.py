@@ -7,7 +7,7 @@ import logging
 import math
 import threading
 import time
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from datetime import datetime
 from typing import Any, Protocol
 from urllib.parse import urlencode
@@ -17,13 +17,14 @@ from ._error_text import describe, log_error
 from ._errors import JobSuspended, RequestFailedError
 from ._invocation import Ending, Invocation, Invoker
 from ._leasing import active_jobs
-from ._leasing.lease_api import LeaseApi
+from ._leasing.lease_api import LeaseApi, encode_item
 from ._leasing.lease_keeper import LeaseKeeper
+from ._leasing.ordered_outcomes import OrderedOutcomes
 from ._leasing.outcome_action import OutcomeAction, outcome_action, rejection_error
 from ._leasing.stuck_watch import Runner, StuckWatch
 from ._logs import logger
 from ._models import Json, parse_dependency
-from ._outcomes import Reschedule, Snooze, deciding_error, result_error, retry_fields
+from ._outcomes import UNHANDLED, Reschedule, Snooze, deciding_error, result_error, retry_fields
 from ._resuming.resumable_run import ResumableRun
 from ._resuming.state import parse_state
 from ._running_job import RunningJob
@@ -76,6 +77,7 @@ class JobRun:
     _timeout: asyncio.TimerHandle | None = None
     _watch: StuckWatch | None = None
     _stuck_watches = 0
+    _has_succeeded = False
 
     def __init__(self, api: LeaseApi, invoker: Invoker, observer: RunObserver, data: Json, received_at: float) -> None:
         self.job = RunningJob(data)
@@ -268,11 +270,50 @@ class JobRun:
             except Exception as error:
                 failure = error
             finally:
+                if self.job._sequence:
+                    self._end_turn()
                 self._observer.on_finished(self, failure)
 
-        if self.job._sequence:
-            self.job._sequence.arrive(self.job.id, None)
+        if sequence := self.job._sequence:
+            sequence.arrive(self.job.id, None)
+            if len(sequence.indexes) > 1:
+                self._lease.take_turn = self._take_turn
         self._reporter = self._invoker.loop.create_task(report())
+
+    async def _take_turn(self, verb: str, item: Json) -> Json | None:
+        """Waits for the earlier jobs of the ordered batch. Returns the outcome's result, or None if it must still be sent."""
+        job, sequence = self.job, self.job._sequence
+        outcomes: OrderedOutcomes = sequence.outcomes
+        index = sequence.indexes[job.id]
+        is_success = verb in ("ack", "reschedule")
+        job._is_reported_success |= is_success
+        if verb != "release" and isinstance(encoded := encode_item(item), bytes):
+            outcomes.offer(index, verb, item["token"], encoded)
+        # A job that was not part of the call would keep its slot from other groups while it waits.
+        must_wait = verb != "release" or item["token"] in sequence.batch.jobs
+        if must_wait and not await outcomes.wait(index, until_postponed=True):
+            with self._postponed({}):
+                await outcomes.wait(index, until_postponed=False)
+        if index in outcomes.results:
+            return outcomes.results[index]
+        # A released job regains its position whenever its release arrives, so the next job need not wait for the result.
+        if verb == "release":
+            self._end_turn()
+        elif (
+            is_success and outcomes.is_undone
+        ):  # An earlier job runs again, so this one must follow it: an ack would leave A B A.
+            self._end_turn()
+            await self._prepare_release()
+            return await self._lease.finish("release", UNHANDLED._fields)
+        else:
+            await outcomes.send_from(index, self._api)
+        return outcomes.results.get(index)
+
+    def _end_turn(self) -> None:
+        job = self.job
+        job._sequence.outcomes.end_turn(
+            job._sequence.indexes[job.id], is_undone=job._is_reported_success and not self._has_succeeded
+        )
 
     async def _conclude(self, value: object, error: BaseException | None) -> None:
         # Another worker may have the job by now, and what a cancelled handler returns is not its outcome.
@@ -391,6 +432,7 @@ class JobRun:
         if (action := outcome_action(result)) is OutcomeAction.POSTPONE:
             action = outcome_action(result := await self._repeat_postponed(verb, fields, result))
         if action is OutcomeAction.DONE:
+            self._has_succeeded = verb != "release"
             return None
         # Still postponed, so the job was cancelled or the worker is stopping. Finishing without the follow-up jobs would lose
         # them.
@@ -406,10 +448,10 @@ class JobRun:
 
     async def _repeat_postponed(self, verb: str, fields: Json, result: Json) -> Json:
         """Keeps the lease and repeats the outcome. The result is still postponed if the job is cancelled or the worker stops."""
-        self._observer.on_postponed(self, result)
-        keeper = self._invoker.loop.create_task(self._lease.hold())
         finish = self._lease.finish_with_state if verb == "nack" else self._lease.finish
-        try:
+        with self._postponed(result):
+            if self.job._sequence:
+                self.job._sequence.outcomes.on_postponed()
             while outcome_action(result) is OutcomeAction.POSTPONE:
                 with contextlib.suppress(TimeoutError):
                     async with asyncio.timeout(max(result["retryAfterMs"] / 1000, _MIN_POSTPONEMENT_SECONDS)):
@@ -418,6 +460,14 @@ class JobRun:
                     break
                 result = await finish(verb, fields, with_lease_request=False)
             return result
+
+    @contextlib.contextmanager
+    def _postponed(self, result: Json) -> Iterator[None]:
+        """Keeps the lease meanwhile, without occupying a slot."""
+        self._observer.on_postponed(self, result)
+        keeper = self._invoker.loop.create_task(self._lease.hold())
+        try:
+            yield
         finally:
             keeper.cancel()
 

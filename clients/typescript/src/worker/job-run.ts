@@ -17,6 +17,7 @@ import {
   isDefinite,
   isPostponed,
   isRejected,
+  isSuccess,
   outcomeAction,
   POSTPONED_REASON,
   SHUTDOWN,
@@ -26,6 +27,7 @@ import {
   UNHANDLED,
   type Outcome,
 } from "./outcome-action.js";
+import type { Offer, OrderedOutcomes } from "./ordered-outcomes.js";
 import type { Sequence } from "./sequence.js";
 import { snapshotResult } from "./results.js";
 import { readMessages } from "./resume/receives.js";
@@ -51,6 +53,8 @@ export class JobRun {
   readonly #onHandlerAbandoned: ((error: unknown) => void)[] = [];
   #call: HandlerCall;
   #handling: Promise<Outcome> | undefined;
+  #orderedOutcomes: OrderedOutcomes | undefined;
+  #isSuccessConfirmed = false;
   #isCancelRequested = false;
   #hasDiscardedProgress = false;
 
@@ -97,7 +101,8 @@ export class JobRun {
       onEnded();
       await this.#keeper.stop(outcome.verb === "release");
     }
-    if (!this.#keeper.isLost) await this.#report(outcome);
+    if (sequence?.hasSeveralJobs) await this.#reportInOrder(outcome, sequence);
+    else if (!this.#keeper.isLost) await this.#report(outcome);
   }
 
   get #name(): string {
@@ -253,10 +258,45 @@ export class JobRun {
     return { verb: "nack", fields: { error: truncate(text, MAX_ERROR_BYTES), ...fields } };
   }
 
-  /** Reports the outcome. If the cluster rejects its content, the attempt fails with that reason instead of expiring. */
-  async #report(outcome: Outcome, mayAddFollowUps = true): Promise<void> {
+  /** Reports the outcome after those of the earlier jobs of its ordered batch. */
+  async #reportInOrder(outcome: Outcome, sequence: Sequence): Promise<void> {
+    const outcomes = (this.#orderedOutcomes = sequence.outcomes);
+    // A job that middleware has kept from the handler follows all jobs of the call.
+    const index = Math.min(sequence.indexOf(this.#job), sequence.size);
+    let isUndone = true;
+    try {
+      if (outcome.verb === "nack") outcome = await this.#withFollowUpsIfDead(outcome);
+      const offer = this.#offerOf(outcome);
+      if (index < sequence.size) outcomes.offer(index, offer);
+      const turn = outcomes.turn(index);
+      if ((await Promise.race([turn, outcomes.postponed])) === "postponed") await this.#whilePostponed(undefined, () => turn);
+      const followsUndone = await turn;
+      const hasSucceeded = isSuccess(outcome);
+      // If an earlier job runs again, this one must follow it again: an ack would leave A B A.
+      if (followsUndone && hasSucceeded && !outcomes.resultOf(index)) outcome = UNHANDLED;
+      // A released job regains its position whenever its release arrives, so the next job need not wait for the result.
+      if (outcome.verb === "release") outcomes.endTurn(index, followsUndone);
+      else if (offer && !outcomes.resultOf(index)) await outcomes.sendFrom(index, sequence.size, this.#worker);
+      if (!this.#keeper.isLost) await this.#report(outcome, false, outcomes.resultOf(index));
+      isUndone = followsUndone || (hasSucceeded && !this.#isSuccessConfirmed);
+    } finally {
+      outcomes.endTurn(index, isUndone);
+    }
+  }
+
+  #offerOf({ verb, fields }: Outcome): Offer | undefined {
+    if (verb === "release" || this.#keeper.isLost || this.#call.resumable?.unsaved) return undefined;
+    const item = encodeItem(this.#itemOf({ verb, fields }));
+    return typeof item === "string" ? { verb, item } : undefined;
+  }
+
+  /**
+   * Reports the outcome, unless it already has a result. If the cluster rejects its content, the attempt fails with that reason
+   * instead of expiring.
+   */
+  async #report(outcome: Outcome, mayAddFollowUps = true, known?: LeaseResult): Promise<void> {
     if (outcome.verb === "nack" && mayAddFollowUps) outcome = await this.#withFollowUpsIfDead(outcome);
-    let result = await this.#sendWithState(outcome);
+    let result = known ?? (await this.#sendWithState(outcome));
     if (isPostponed(result)) result = await this.#repeatPostponed(outcome, result);
     if (isPostponed(result) && outcome.fields.then) {
       if (this.#isCancelRequested) return this.#report(CANCELLED);
@@ -275,6 +315,7 @@ export class JobRun {
       result = await this.#sendWithState(failure);
     }
     const action = outcomeAction(result);
+    this.#isSuccessConfirmed = action === "done" && isSuccess(outcome);
     // A released job is meant to run again, so it does not matter if it has already been leased again.
     if (action === "done" || (action === "drop" && outcome.verb === "release")) return;
     const reason = result.detail ?? result.status;
@@ -318,32 +359,41 @@ export class JobRun {
   }
 
   /** Keeps the lease and repeats the outcome. The result is still postponed if the job is cancelled or the worker stops. */
-  async #repeatPostponed(outcome: Outcome, result: LeaseResult): Promise<LeaseResult> {
-    const { postponed, aborting, fail } = this.#worker;
-    const ended = new AbortController();
-    this.#keeper.hold(ended.signal).catch(fail);
-    try {
-      postponed.add(this.#job, result.detail);
+  #repeatPostponed(outcome: Outcome, result: LeaseResult): Promise<LeaseResult> {
+    const { aborting } = this.#worker;
+    return this.#whilePostponed(result.detail, async () => {
+      this.#orderedOutcomes?.onPostponed();
       while (isPostponed(result)) {
         await sleep(Math.max(result.retryAfterMs!, MIN_POSTPONEMENT_MS), aborting);
         if (aborting.aborted || this.#isCancelRequested) break;
         result = await this.#sendWithState(outcome, false);
       }
       return result;
+    });
+  }
+
+  /** Keeps the lease during the action, without occupying a slot. */
+  async #whilePostponed<T>(detail: string | undefined, action: () => Promise<T>): Promise<T> {
+    const { postponed, fail } = this.#worker;
+    const ended = new AbortController();
+    this.#keeper.hold(ended.signal).catch(fail);
+    try {
+      postponed.add(this.#job, detail);
+      return await action();
     } finally {
       ended.abort();
       postponed.remove(this.#job);
     }
   }
 
+  #itemOf({ verb, fields }: Outcome): Record<string, unknown> {
+    return { token: this.#job.lease.token, logs: verb === "release" ? undefined : this.#keeper.logs.finalBatch(), ...fields };
+  }
+
   /** Giving up would waste completed work, so an outcome is repeated for as long as it can still count. */
   async #send({ verb, fields }: Outcome, mayJoinLeaseRequest = true): Promise<LeaseResult> {
     const { leases, pendingOutcomes, deadline } = this.#worker;
-    const item = {
-      token: this.#job.lease.token,
-      logs: verb === "release" ? undefined : this.#keeper.logs.finalBatch(),
-      ...fields,
-    };
+    const item = this.#itemOf({ verb, fields });
     let carried: LeaseResult | undefined;
     if (mayJoinLeaseRequest && verb !== "release") {
       const json = encodeItem(item);

@@ -88,16 +88,22 @@ export class LeaseOperations {
     }
   }
 
-  #createBatcher(lane: Lane): Batcher<LeaseResult> {
+  /** Sends items in one request that is never split. If it fails, all results are `unknown`, because none is its item's own. */
+  sendTogether(verb: Verb, items: string[], signal: AbortSignal): Promise<LeaseResult[]> {
+    return this.#request(verb, items, signal).catch((error) => items.map(() => ({ ...resultOfError(error), status: "unknown" })));
+  }
+
+  async #request(lane: Lane, items: string[], signal: AbortSignal | undefined): Promise<LeaseResult[]> {
     const verb = lane === "state" ? "extend" : lane;
     const isUrgent = verb === "extend" || verb === "release";
+    const request = { method: "POST", path: `v1/leases/${verb}`, body: `{"${verb}s":[${items.join(",")}]}` } as const;
+    const probe = { body: `{"${verb}s":[{"token":"probe"}]}`, isCostly: items.length === 1 && lane !== "extend" };
+    return (await this.#transport.send<{ results: LeaseResult[] }>({ ...request, isUrgent, signal, probe })).results;
+  }
+
+  #createBatcher(lane: Lane): Batcher<LeaseResult> {
     return new Batcher({
-      send: async (items, signal) => {
-        const request = { method: "POST", path: `v1/leases/${verb}`, body: `{"${verb}s":[${items.join(",")}]}` } as const;
-        const isCostly = items.length === 1 && lane !== "extend";
-        const probe = { body: `{"${verb}s":[{"token":"probe"}]}`, isCostly };
-        return (await this.#transport.send<{ results: LeaseResult[] }>({ ...request, isUrgent, signal, probe })).results;
-      },
+      send: (items, signal) => this.#request(lane, items, signal),
       // A proxy's 413 has an unknown outcome, which does not matter for idempotent items.
       canSplit: (error) => (isRejection(error) && error.status !== 401) || isUndeliverable(error),
     });

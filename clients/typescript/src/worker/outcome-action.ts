@@ -36,6 +36,10 @@ export const BATCH_INTERRUPTED: Outcome = {
 
 export const CANCELLED: Outcome = { verb: "nack", fields: { error: "cancelled" } };
 
+export function isSuccess({ verb }: Outcome): boolean {
+  return verb === "ack" || verb === "reschedule";
+}
+
 /** Names what the handler has requested. The subject of a release that the worker makes on its own is `release`. */
 export function subjectOf({ verb, fields }: Outcome): string {
   if (fields.dependsOn) return "wait";

@@ -8,8 +8,10 @@ const MAX_WAIT_MS = 10;
 
 const VERBS = ["ack", "nack", "reschedule"] as const;
 
+export type SharedVerb = (typeof VERBS)[number];
+
 interface Entry {
-  verb: (typeof VERBS)[number];
+  verb: SharedVerb;
   item: string;
   resolve(result: LeaseResult | undefined): void;
 }
@@ -39,13 +41,24 @@ export class PendingOutcomes {
   }
 
   /** Returns the result of the outcome, or `undefined` if the caller must send it separately. */
-  add(verb: Entry["verb"], item: string): Promise<LeaseResult | undefined> | undefined {
+  add(verb: SharedVerb, item: string): Promise<LeaseResult | undefined> | undefined {
     const bytes = byteLength(item);
     if (this.size === MAX_ITEMS || this.#bytes + bytes > MAX_BYTES) return undefined;
     if (this.size === 0) this.#cancelTimer = after(MAX_WAIT_MS, () => this.flush());
     this.#bytes += bytes;
     this.#onAdded();
     return new Promise((resolve) => this.#entries.push({ verb, item, resolve }));
+  }
+
+  /** Like `add`, for outcomes that must stay in order. It adds the first ones that fit, and returns their results. */
+  addAll(verb: SharedVerb, items: string[]): Promise<(LeaseResult | undefined)[]> {
+    const results = [];
+    for (const item of items) {
+      const result = this.add(verb, item);
+      if (!result) break;
+      results.push(result);
+    }
+    return Promise.all(results);
   }
 
   /** Removes the outcomes for a lease request. */

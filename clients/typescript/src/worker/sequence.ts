@@ -2,7 +2,8 @@ import { after, deferred } from "../async.js";
 import type { RunningJob } from "../types/worker.js";
 import { NOT_REACHED, type Member, type OpenBatch } from "./batch.js";
 import type { LeasedJob } from "./leases.js";
-import { UNHANDLED, type Outcome } from "./outcome-action.js";
+import { OrderedOutcomes } from "./ordered-outcomes.js";
+import { isSuccess, UNHANDLED, type Outcome } from "./outcome-action.js";
 
 /** Middleware may keep one job from the handler until another has ended, for example with a lock. */
 const MAX_ARRIVAL_WAIT_MS = 1_000;
@@ -12,6 +13,7 @@ const MAX_ARRIVAL_WAIT_MS = 1_000;
  * reach the handler in any order, or not at all.
  */
 export class Sequence {
+  readonly outcomes = new OrderedOutcomes();
   readonly #batch: OpenBatch;
   readonly #indexes = new Map<string, number>();
   readonly #members: (Member | undefined)[] = [];
@@ -33,6 +35,19 @@ export class Sequence {
     this.#indexes.set(id, this.#indexes.size);
     this.#isUndone.push(deferred());
     this.#end = Math.min(this.#indexes.size, this.#batch.handler.maxSize);
+  }
+
+  get hasSeveralJobs(): boolean {
+    return this.#indexes.size > 1;
+  }
+
+  /** The number of jobs in the call. */
+  get size(): number {
+    return this.#end;
+  }
+
+  indexOf({ id }: LeasedJob): number {
+    return this.#indexes.get(id)!;
   }
 
   includes({ id }: LeasedJob): boolean {
@@ -63,9 +78,8 @@ export class Sequence {
     this.drop(job);
     const index = this.#indexes.get(job.id)!;
     const followsUndone = await this.#isUndone[index - 1]?.promise;
-    const isSuccess = outcome.verb === "ack" || outcome.verb === "reschedule";
-    this.#isUndone[index]!.resolve(followsUndone || (this.#reportedSuccesses.has(index) && (isLost || !isSuccess)));
-    return followsUndone && isSuccess ? UNHANDLED : outcome;
+    this.#isUndone[index]!.resolve(followsUndone || (this.#reportedSuccesses.has(index) && (isLost || !isSuccess(outcome))));
+    return followsUndone && isSuccess(outcome) ? UNHANDLED : outcome;
   }
 
   /** Releases the jobs from `end` on, and calls the handler once all others have arrived. */

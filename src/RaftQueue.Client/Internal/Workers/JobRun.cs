@@ -65,6 +65,11 @@ internal sealed partial class JobRun : IRunOwner, IDisposable
     /// <summary>The outcome to report, or null until the handler has finished.</summary>
     public JobOutcome? Outcome { get; set; }
 
+    /// <summary>The <see cref="System.Diagnostics.Stopwatch"/> timestamp at which the job got its slot.</summary>
+    public long StartedAt { get; set; }
+
+    public bool HasSlot { get; set; }
+
     /// <summary>Whether the server has postponed the outcome at least once.</summary>
     public bool IsPostponed
     {

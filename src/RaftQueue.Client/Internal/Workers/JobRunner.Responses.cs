@@ -92,6 +92,7 @@ internal sealed partial class JobRunner
         JobInfo waiting = run.RunningJob.Job;
         bool isFirst = !run.IsPostponed && slots?.OnPostponed(waiting.Queue) != false;
         run.IsPostponed = true;
+        run.RunningJob.InSequence?.OnPostponed();
         if (isFirst)
         {
             string message =

@@ -89,8 +89,8 @@ internal sealed partial class JobRunner(
     public async Task RunAsync(JobRun run)
     {
         ShutdownTimeout timeout = _abortTimeout;
-        long startedAt = Stopwatch.GetTimestamp();
-        bool hasSlot = true;
+        (run.StartedAt, run.HasSlot) = (Stopwatch.GetTimestamp(), true);
+        JobSequence.Position? position = run.RunningJob.InSequence;
         try
         {
             bool isAdmitted = options.Throttle?.TryStart(run.RunningJob.Job.Queue) ?? true;
@@ -98,21 +98,22 @@ internal sealed partial class JobRunner(
             // The handler may block before its first await, which must not delay the other jobs.
             await Task.Yield();
             await ProcessAsync(run, isAdmitted).ConfigureAwait(false);
+            if (abortToken.IsCancellationRequested)
+                timeout = new ShutdownTimeout(abortToken);
+            LeaseResult? result = position is null
+                ? null
+                : await TakeTurnAsync(run, position, timeout.Token).ConfigureAwait(false);
 
             // A release that may carry finished work gets as much time as an ack.
-            bool isPlainRelease = run.Outcome!.IsRelease && run.RunningJob is { Resumable: null, State: null };
-            if (isPlainRelease || abortToken.IsCancellationRequested)
-                timeout = new ShutdownTimeout(isPlainRelease ? ended : abortToken);
-            PendingOutcome? pending =
-                run.RunningJob.IsLeaseLost || run.Outcome.IsRelease || slots is null
-                    ? null
-                    : new(run.RunningJob.Token, ItemOf(run));
-            hasSlot = false;
-            FreeSlot(run, pending, startedAt);
-            LeaseResult? result =
-                run.RunningJob.IsLeaseLost ? new LeaseResult { Token = run.RunningJob.Token, Status = LeaseStatus.LeaseLost }
-                : pending is null ? null
-                : await pending.Task.ConfigureAwait(false);
+            if (run.Outcome!.IsRelease && run.RunningJob is { Resumable: null, State: null } && timeout == _abortTimeout)
+                timeout = new ShutdownTimeout(ended);
+            if (run.RunningJob.IsLeaseLost)
+                result = new LeaseResult { Token = run.RunningJob.Token, Status = LeaseStatus.LeaseLost };
+            bool mayBeCarried = result is null && run.HasSlot && !run.Outcome.IsRelease && slots is not null;
+            PendingOutcome? pending = mayBeCarried ? new(run.RunningJob.Token, ItemOf(run)) : null;
+            FreeSlot(run, pending);
+            if (pending is not null)
+                result = await pending.Task.ConfigureAwait(false);
             for (TimeSpan pause = Worker.ErrorDelay; ; result = null)
             {
                 try
@@ -132,6 +133,7 @@ internal sealed partial class JobRunner(
                 if (!TryPrepareRetry(run, result, ref pause, timeout.Token, out Task prepared))
                 {
                     options.OnFinished?.Invoke(run.RunningJob, run.Outcome, result);
+                    position?.EndTurn(hasSucceeded: run.Outcome.IsSuccess && result.Status == LeaseStatus.Ok);
                     return;
                 }
 
@@ -148,20 +150,22 @@ internal sealed partial class JobRunner(
             run.Dispose();
             if (timeout != _abortTimeout)
                 timeout.Dispose();
-            if (hasSlot)
-                FreeSlot(run, outcome: null, startedAt);
+            FreeSlot(run, outcome: null);
+            position?.EndTurn(hasSucceeded: false);
             slots?.OnReported(run);
         }
     }
 
-    private void FreeSlot(JobRun run, PendingOutcome? outcome, long startedAt)
+    private void FreeSlot(JobRun run, PendingOutcome? outcome)
     {
+        if (!run.HasSlot)
+            return;
+        run.HasSlot = false;
         if (run.Outcome is JobOutcome.Return { Delay.Ticks: > 0 })
             PausePullAhead();
-        TimeSpan? duration = run.Outcome is JobOutcome.Return { Started: false } ? null : Stopwatch.GetElapsedTime(startedAt);
+        TimeSpan? duration = run.Outcome is JobOutcome.Return { Started: false } ? null : Stopwatch.GetElapsedTime(run.StartedAt);
         if (slots?.OnHandled(outcome, duration) is { } next)
             Start(next);
-        run.RunningJob.InSequence?.OnConcluded(hasSucceeded: outcome is not null && run.Outcome!.IsSuccess);
     }
 
     /// <summary>Runs the handler and sets the job's outcome.</summary>
@@ -197,8 +201,8 @@ internal sealed partial class JobRunner(
             }
         }
 
-        if (running.InSequence is { } position)
-            outcome = await position.ConcludeAsync(outcome).ConfigureAwait(false);
+        if (running.InSequence is { IsUnhandled: true })
+            outcome = JobSequence.Unhandled;
         if (isAdmitted)
             options.Throttle?.OnEnded(running.Job.Queue);
         await run.OnHandledAsync(outcome).ConfigureAwait(false);

@@ -104,6 +104,13 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
         }
     }
 
+    /// <summary>Keeps the lease loop from taking only some of the outcomes that the action adds.</summary>
+    public void InOneStep(Action action)
+    {
+        lock (_waiting)
+            action();
+    }
+
     /// <summary>Records that the server has postponed an outcome. Returns whether it is the only such one of its queue.</summary>
     public bool OnPostponed(string queue)
     {

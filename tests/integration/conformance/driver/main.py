@@ -12,6 +12,7 @@ from pathlib import Path
 import batch_scenarios
 import handler_scenarios
 import message_scenarios
+import ordered_outcome_scenarios
 import ordered_scenarios
 import prefetch_scenarios
 import producer_scenarios
@@ -45,7 +46,8 @@ SCENARIOS = [
     *examples.SCENARIOS,
     *from_step.SCENARIOS,
 ]
-SINCE_VERSION_3 = ordered_scenarios.SCENARIOS + message_scenarios.SCENARIOS
+SINCE_VERSION_3 = ordered_scenarios.SCENARIOS + ordered_outcome_scenarios.SCENARIOS + message_scenarios.SCENARIOS
+SINCE_VERSION_4 = ordered_outcome_scenarios.SINCE_VERSION_4
 BEFORE_VERSION_3 = ordered_scenarios.BEFORE_VERSION_3 + message_scenarios.BEFORE_VERSION_3
 
 # Concurrent top-level steps need an asynchronous handler.
@@ -74,7 +76,7 @@ def parse_arguments():
     parser.add_argument("--port", type=int, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--language", action="append", choices=list(commands(Path())))
     scenarios = [*SCENARIOS, *timing_scenarios.SCENARIOS, mistakes_lose_no_work, generated_programs, leader_killed]
-    scenarios += [large_states, step_cost, *SINCE_VERSION_3, *BEFORE_VERSION_3]
+    scenarios += [large_states, step_cost, *SINCE_VERSION_3, *SINCE_VERSION_4, *BEFORE_VERSION_3]
     scenarios += [earlier_worker_leaves_a_receiving_job, orders_get_their_messages_despite_kills]
     parser.add_argument("--scenario", action="append", choices=[scenario.__name__ for scenario in scenarios])
     parser.add_argument("--programs", type=int, default=10, help="the number of generated programs")
@@ -108,8 +110,9 @@ def run_all(arguments):
         for report in as_completed([pool.submit(run, *trial, *extra) for trial in trials]):
             print(report.result(), flush=True)
 
-    is_current = cluster.call("GET", "/v1/cluster")["clusterVersion"] >= 3
-    run_concurrently(SCENARIOS + (SINCE_VERSION_3 if is_current else BEFORE_VERSION_3), CONCURRENT_TRIALS)
+    version = cluster.call("GET", "/v1/cluster")["clusterVersion"]
+    of_version = (SINCE_VERSION_3 if version >= 3 else BEFORE_VERSION_3) + (SINCE_VERSION_4 if version >= 4 else [])
+    run_concurrently(SCENARIOS + of_version, CONCURRENT_TRIALS)
     run_concurrently(timing_scenarios.SCENARIOS, 1)
     run_concurrently([large_states, step_cost] if arguments.scenario else [large_states], 1)
     run_concurrently([mistakes_lose_no_work], len(languages))
@@ -117,7 +120,7 @@ def run_all(arguments):
         arguments.scratch / "previous", arguments.begun_by / "tests/integration/conformance"
     )
     run_concurrently([generated_programs], 2, range(arguments.seed, arguments.seed + arguments.programs), earlier)
-    if is_current:
+    if version >= 3:
         run_concurrently([earlier_worker_leaves_a_receiving_job] if earlier else [], len(languages), earlier)
         run_concurrently([orders_get_their_messages_despite_kills], len(languages))
     run_concurrently([leader_killed], len(languages), LeaderKiller(cluster, len(languages)))

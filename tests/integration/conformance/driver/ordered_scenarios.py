@@ -11,8 +11,8 @@ def ordered(max_size):
     return {"batch": batch(max_size)["batch"] | {"ordered": True}}
 
 
-def enqueue_group(t, *scripts, group="g"):
-    return t.enqueue_all([t.job(**script) | AT_ONCE | {"group": group} for script in scripts])
+def enqueue_group(t, *scripts, group="g", queue=None):
+    return t.enqueue_all([t.job(**script) | AT_ONCE | {"group": group} for script in scripts], queue)
 
 
 def calls_of(worker, ids):

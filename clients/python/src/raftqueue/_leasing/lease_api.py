@@ -5,6 +5,7 @@ import time
 
 from .._batcher import Batcher
 from .._diagnosis import Diagnosis
+from .._errors import RaftQueueError
 from .._failover import GrowingTimeout
 from .._logs import logger
 from .._models import Json
@@ -71,6 +72,13 @@ class LeaseApi:
         """Sends an outcome with a lease request. Returns its definite result, or None if it has to be sent separately."""
         encoded = encode_item(item)
         return await self.pending_outcomes.carry(verb, item["token"], encoded) if isinstance(encoded, bytes) else encoded
+
+    async def send_together(self, verb: str, items: list[bytes]) -> list[Json]:
+        """Sends items in one request that is never split. If it fails, all results are `unknown`, as none is its item's own."""
+        try:
+            return await self._send_batch(verb, items, 0)
+        except RaftQueueError as error:
+            return [{"status": "unknown", "detail": str(error)}] * len(items)
 
     def warn(self, error: Exception) -> None:
         """Logs a failed request, but not for every job and every retry of an outage."""

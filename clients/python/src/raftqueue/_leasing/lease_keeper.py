@@ -3,6 +3,7 @@
 import asyncio
 import math
 import time
+from collections.abc import Awaitable, Callable
 from datetime import datetime
 from functools import cached_property
 
@@ -21,6 +22,9 @@ _MIN_CLOCK_STEP_SECONDS = 0.1
 
 class LeaseKeeper:
     """The lease of one job. Calls continue after it expires, because they succeed unless the job was leased again."""
+
+    take_turn: Callable[[str, Json], Awaitable[Json | None]] | None = None
+    """Precedes the first outcome of a job in an ordered batch, and returns its result if it need not be sent any more."""
 
     _stored_sequence = 0
     _is_state_rejected = False
@@ -195,6 +199,9 @@ class LeaseKeeper:
         item: Json = {"token": self._token, **fields}
         if verb != "release" and (logs := self._job._logs.batch(final=True)):
             item["logs"] = logs
+        take_turn, self.take_turn = self.take_turn, None
+        if take_turn and (result := await take_turn(verb, item)):
+            return result
         if with_lease_request and (result := await self._api.carry(verb, item)):
             return result
         failures = 0

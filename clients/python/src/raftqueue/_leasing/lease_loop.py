@@ -98,6 +98,8 @@ class LeaseLoop:
         while state.is_leasing:
             await state.until(lambda: dispatcher.free_slots > 0 or not state.is_leasing)
             await asyncio.sleep(0)  # Handlers that ended together add their outcomes to the same request.
+            if "orderedBatchTypes" in self._fields:
+                await asyncio.sleep(0)  # A sequence first collects its outcomes.
             if dispatcher.free_slots > 0:
                 break
         return state.is_leasing

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable
+from itertools import takewhile
 from typing import NamedTuple
 
 from .._models import Json
@@ -9,7 +10,7 @@ from .outcome_action import OutcomeAction, outcome_action
 
 _VERBS = ("ack", "nack", "reschedule")
 _MAX_ITEMS = 1000
-_MAX_BYTES = 1_000_000  # A default nginx accepts 1 MiB.
+MAX_BYTES = 1_000_000  # A default nginx accepts 1 MiB.
 _MAX_WAIT_SECONDS = 0.01
 
 
@@ -42,7 +43,16 @@ class PendingOutcomes:
 
     async def carry(self, verb: str, token: str, item: bytes) -> Json | None:
         """Returns the outcome's definite result, or None if the caller has to send it in a request of its own."""
-        if not self._is_open or verb not in _VERBS or len(self._outcomes) >= _MAX_ITEMS or self._bytes + len(item) > _MAX_BYTES:
+        result = self._add(verb, token, item)
+        return await result if result else None
+
+    async def carry_all(self, outcomes: list[tuple[str, str, bytes]]) -> list[Json | None]:
+        """Like `carry`, for outcomes that must stay in order. Only the first ones are carried if not all fit."""
+        futures = list(takewhile(bool, (self._add(*outcome) for outcome in outcomes)))
+        return [await future for future in futures if future] + [None] * (len(outcomes) - len(futures))
+
+    def _add(self, verb: str, token: str, item: bytes) -> asyncio.Future[Json | None] | None:
+        if not self._is_open or verb not in _VERBS or len(self._outcomes) >= _MAX_ITEMS or self._bytes + len(item) > MAX_BYTES:
             return None
         loop = asyncio.get_running_loop()
         outcome = Outcome(verb, token, item, loop.create_future())
@@ -50,7 +60,7 @@ class PendingOutcomes:
         self._bytes += len(item)
         self._timer = self._timer or loop.call_later(_MAX_WAIT_SECONDS, self._flush)
         self._on_offer()
-        return await outcome.result
+        return outcome.result
 
     def take(self) -> list[Outcome]:
         """Removes the outcomes. The caller must pass them to `settle`."""

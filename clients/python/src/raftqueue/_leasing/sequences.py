@@ -5,6 +5,7 @@ from collections.abc import Iterable
 
 from .._models import Json
 from .._running_job import Batch, RunningJob
+from .ordered_outcomes import OrderedOutcomes
 
 
 class JobSequence:
@@ -13,6 +14,8 @@ class JobSequence:
     def __init__(self) -> None:
         self.batch = Batch()
         self.arrivals: dict[str, asyncio.Future[RunningJob | None]] = {}
+        self.indexes: dict[str, int] = {}
+        self.outcomes = OrderedOutcomes()
         self.collector: asyncio.Task[None] | None = None
 
     def arrive(self, job_id: str, job: RunningJob | None) -> None:
@@ -39,5 +42,6 @@ def sequences_of(jobs: Iterable[Json], types: list[str]) -> dict[str, JobSequenc
             # A job that has failed before runs alone, also if its group's concurrency has put it beside others.
             key = job["id"] if job["attempt"] > 1 else (job["queue"], job["group"], job.get("type"))
             sequence = by_job[job["id"]] = by_group[key] = by_group.get(key) or JobSequence()
+            sequence.indexes[job["id"]] = len(sequence.indexes)
             sequence.arrivals[job["id"]] = asyncio.get_running_loop().create_future()
     return by_job

@@ -104,6 +104,33 @@ public sealed class CommandLineTests : IDisposable
         Assert.EndsWith("passes\n", output, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task OtherRunsDoNotUseTheTimeOfFreshSeeds()
+    {
+        (int code, string output, _) = await RunAsync(
+            "--messages",
+            "1",
+            "--replay",
+            "1",
+            "--minutes",
+            "0.0001",
+            "--first",
+            "6",
+            "--workers",
+            "1"
+        );
+        Assert.Equal(0, code);
+        Assert.Contains("fresh seeds: 1, from 6 to 6", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task FewerSeedsThanRequestedAreAFailure()
+    {
+        (int code, string output, _) = await RunAsync("--seeds", "3", "--minutes", "0.0001", "--first", "6", "--workers", "1");
+        Assert.Equal(1, code);
+        Assert.Contains("FAILED  only 1 of the 3 requested seeds ran", output, StringComparison.Ordinal);
+    }
+
     private static async Task<(int Code, string Output, string Error)> RunAsync(params string[] arguments)
     {
         string simulation = Path.Combine(AppContext.BaseDirectory, "RaftQueue.Simulation.dll");

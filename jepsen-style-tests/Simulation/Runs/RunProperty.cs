@@ -76,7 +76,7 @@ internal static class RunProperty
             .Quick.WithMaxTest(1)
             .WithStartSize(size)
             .WithEndSize(size)
-            .WithRunner(Silent.Instance)
+            .WithRunner(new SilentRunner())
             .WithReplay(replay, (2 * replay) + 1);
     }
 
@@ -105,41 +105,5 @@ internal static class RunProperty
             return outcome!;
         File.WriteAllText(path, failure.Smallest.ToText());
         return outcome! with { Failure = failure.Describe(replay, path) };
-    }
-
-    /// <summary>An FsCheck runner that prints nothing, because the caller reports the results.</summary>
-    private sealed class Silent : IRunner
-    {
-        public static readonly Silent Instance = new();
-
-        public void OnStartFixture(Type t)
-        {
-            // Intentionally empty, so that this test runner prints nothing.
-        }
-
-        public void OnArguments(
-            int ntest,
-            Microsoft.FSharp.Collections.FSharpList<object> args,
-            Microsoft.FSharp.Core.FSharpFunc<
-                int,
-                Microsoft.FSharp.Core.FSharpFunc<Microsoft.FSharp.Collections.FSharpList<object>, string>
-            > every
-        )
-        {
-            // Print nothing, so that FsCheck's progress does not appear in the output.
-        }
-
-        public void OnShrink(
-            Microsoft.FSharp.Collections.FSharpList<object> args,
-            Microsoft.FSharp.Core.FSharpFunc<Microsoft.FSharp.Collections.FSharpList<object>, string> everyShrink
-        )
-        {
-            // This FsCheck callback intentionally prints nothing.
-        }
-
-        public void OnFinished(string name, TestResult testResult)
-        {
-            // Intentionally silent.
-        }
     }
 }

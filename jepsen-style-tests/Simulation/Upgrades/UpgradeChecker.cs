@@ -19,6 +19,7 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
     private readonly byte[] _releases = new byte[SimulatedNetwork.MaxNodes];
 
     private readonly List<Proposal> _proposals = [];
+    private readonly List<LogEntry> _versionEntries = [];
     private readonly HashSet<(int Shard, NodeId Node)> _everRemoved = [];
 
     // For each shard, the bounds of the indexes at which nodes had the previous version and the new one.
@@ -50,6 +51,8 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
     /// <summary>Called when an entry is first seen in any node's log.</summary>
     public void OnNewEntry(LogEntry entry)
     {
+        if (entry.Header.ClusterVersion != ClusterVersions.None)
+            _versionEntries.Add(entry);
         if (entry.Header.ClusterVersion == Releases.New)
             _proposals.Add(new Proposal(entry, cluster.Clock.MonotonicMicroseconds, [.. _ranNewAt]));
         if (entry.Membership is not { } membership)
@@ -63,8 +66,10 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
     {
         if (index == LogIndex.Zero)
             return;
+
+        // A cluster starts at the oldest version if its first leader has not heard from every member since it started.
         Require.That(
-            version >= Releases.Previous && version <= Releases.Of(node.Node!),
+            version >= ClusterVersions.Oldest && version <= Releases.Of(node.Node!),
             $"P18: node {node.Id} applied entry {index} of shard {shard} at version {version}, which its release lacks"
         );
         int at = shard.Value;
@@ -95,7 +100,11 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
 
     /// <summary>Returns the version that the committed log gives a shard at an index.</summary>
     public byte VersionAt(ShardId shard, LogIndex index) =>
-        index.Value >= RaisedAt(shard.Value) ? Releases.New : Releases.Previous;
+        _versionEntries
+            .Where(entry => entry.Header.Shard == shard && entry.Index.Value <= index.Value && IsCommitted(entry))
+            .Select(entry => entry.Header.ClusterVersion)
+            .DefaultIfEmpty(Releases.Previous)
+            .Max();
 
     /// <summary>Checks the whole run.</summary>
     public void Check(IReadOnlyList<UpgradeRequest> requests, GroundTruth truth)
@@ -126,8 +135,9 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
     private static bool IsMember(MembershipRecord membership, NodeId node) =>
         membership.Voters.Concat(membership.Learners).Concat(membership.Outgoing).Any(member => member.Id == node);
 
-    private bool IsCommitted(Proposal proposal) =>
-        committed[proposal.Shard].At(proposal.Entry.Index)?.Term == proposal.Entry.Term;
+    private bool IsCommitted(Proposal proposal) => IsCommitted(proposal.Entry);
+
+    private bool IsCommitted(LogEntry entry) => committed[entry.Header.Shard.Value].At(entry.Index)?.Term == entry.Term;
 
     /// <summary>Returns the index of the first committed entry that gives a shard the new version.</summary>
     private long RaisedAt(int shard) =>

@@ -8,7 +8,7 @@ namespace RaftQueue.Harness;
 /// <summary>A cluster node that can be started, signalled and queried.</summary>
 /// <param name="id">The node id, starting at 1.</param>
 /// <param name="address">The address at which the node serves clients.</param>
-internal abstract class ClusterNode(int id, Uri address) : IDisposable
+internal abstract class ClusterNode(int id, Uri address) : IManagedProcess
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);

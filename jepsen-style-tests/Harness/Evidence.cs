@@ -8,12 +8,6 @@ namespace RaftQueue.Harness;
 /// </summary>
 internal static class Evidence
 {
-    /// <summary>
-    /// A node counts as overloaded during a call if it rejected new work within this many nanoseconds both before and after the
-    /// call.
-    /// </summary>
-    private const long StillFullNs = 100_000_000;
-
     public static IReadOnlyList<(string What, int Count)> Of(History history)
     {
         var record = new RunRecord(history);
@@ -27,10 +21,6 @@ internal static class Evidence
             .Where(call => call is { Kind: OperationKind.Read, Found: not null })
             .GroupBy(read => read.Job!.Value)
             .ToList();
-        List<Operation> overloaded =
-        [
-            .. calls.Where(call => call is { IsFinishing: false, End: OperationEnd.NotApplied, Rejection: "Overloaded" }),
-        ];
         return
         [
             ("P1 accepted jobs", created.Count),
@@ -60,18 +50,6 @@ internal static class Evidence
             ),
             ("P9 replays", calls.Count(call => call.Replayed)),
             ("P10 calls with an unknown outcome found in the log", calls.Count(call => call.FoundInLog)),
-            (
-                "P11 calls that finished work while new work was rejected",
-                calls.Count(call => call is { IsFinishing: true, End: OperationEnd.Applied } && WasNodeFull(overloaded, call))
-            ),
         ];
-    }
-
-    private static bool WasNodeFull(IReadOnlyList<Operation> overloaded, Operation finishing)
-    {
-        bool Rejected(long fromNs, long toNs) =>
-            overloaded.Any(call => call.Node == finishing.Node && call.ReturnedNs >= fromNs && call.ReturnedNs <= toNs);
-        return Rejected(finishing.InvokedNs - StillFullNs, finishing.InvokedNs)
-            && Rejected(finishing.ReturnedNs, finishing.ReturnedNs + StillFullNs);
     }
 }

@@ -43,6 +43,7 @@ internal sealed class HistoryRun : IDisposable
     )
     {
         (_cluster, _verdict, _directory, _name, _seed) = (cluster, verdict, directory, name, seed);
+        MachineStalls.Start();
         _watcher = new ClusterWatcher(cluster.All);
         var random = new Random(seed);
         _clients = [.. nodesOf.Select((nodes, index) => new HistoryClient(index + 1, nodes, Calls, random.Next()))];

@@ -9,9 +9,10 @@ namespace RaftQueue.Harness;
 internal static class HistoryVerifier
 {
     /// <summary>
-    /// The liveness deadline: the cluster must acknowledge a call within this time after the last fault has ended.
+    /// The liveness deadline: the cluster must acknowledge a call within this time after the last fault has ended. A client may
+    /// first have to give up a request that the fault has swallowed.
     /// </summary>
-    private const long RecoveryNs = 20_000_000_000;
+    private static readonly double RecoverySeconds = Outages.MaxSeconds + HistoryClient.RequestTimeout.TotalSeconds;
 
     /// <summary>Returns each checker's finding, which is null if its property holds.</summary>
     /// <param name="finalJobs">For each node, every job that any call named, as read after the drain.</param>
@@ -46,11 +47,13 @@ internal static class HistoryVerifier
             }
         }
 
+        double healed = healedNs / 1e9 ?? Clock.Now;
+        double stalledSeconds = Clock.Now - healed - MachineStalls.RunningSeconds(healed, Clock.Now);
         var record = new RunRecord(history)
         {
             FinalJobs = finalJobs,
             HealedNs = healedNs,
-            RecoveryNs = RecoveryNs,
+            RecoveryNs = (long)(1e9 * (RecoverySeconds + stalledSeconds)),
             Truth = truth,
             Created = FollowUpsIn(finalJobs),
         };

@@ -15,7 +15,7 @@ public sealed class SizeTests
     /// <summary>The partial types that already exceeded the limit for a file. They may shrink, but not grow.</summary>
     private static readonly Dictionary<string, int> LargeTypes = new(StringComparer.Ordinal)
     {
-        ["RaftQueue.Checkers.Model.JobModel"] = 4603,
+        ["RaftQueue.Checkers.Model.JobModel"] = 4600,
         ["RaftQueue.Checkers.Tests.CheckerTests"] = 731,
         ["RaftQueue.Client.RaftQueueClient"] = 1000,
         ["RaftQueue.Consensus.RaftNode"] = 726,

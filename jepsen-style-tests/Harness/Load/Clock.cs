@@ -11,11 +11,14 @@ internal static class Clock
 
     public static void Sleep(double seconds) => Thread.Sleep(TimeSpan.FromSeconds(Math.Max(0, seconds)));
 
+    /// <summary>
+    /// Returns whether the condition came to hold within the timeout, which <see cref="MachineStalls"/> extend.
+    /// </summary>
     public static bool Until(Func<bool> condition, double timeoutSeconds = TimeoutSeconds)
     {
-        for (double end = Now + timeoutSeconds; !condition(); Sleep(0.1))
+        for (double start = Now; !condition(); Sleep(0.1))
         {
-            if (Now > end)
+            if (MachineStalls.RunningSeconds(start, Now) > timeoutSeconds)
                 return false;
         }
 
@@ -28,10 +31,13 @@ internal static class Clock
             throw new TimeoutException($"Timed out waiting until {what}.");
     }
 
-    /// <summary>Returns the longest interval without an event, including one that is still open at the end.</summary>
+    /// <summary>
+    /// Returns the longest interval without an event, including one that is still open at the end. <see cref="MachineStalls"/> do
+    /// not count.
+    /// </summary>
     public static double LongestGap(IEnumerable<double> events, double start, double end)
     {
         double[] times = [start, .. events.Where(time => time > start && time < end).Order(), end];
-        return times.Zip(times[1..], (earlier, later) => later - earlier).Max();
+        return times.Zip(times[1..], MachineStalls.RunningSeconds).Max();
     }
 }

@@ -1,20 +1,19 @@
+using RaftQueue.Nemesis;
 using RaftQueue.Partition;
 
 namespace RaftQueue.Harness.Tests;
 
-/// <summary>
-/// Tests generating, formatting, parsing and shrinking the fault schedules of jepsen-style-tests/faults/partition.
-/// </summary>
+/// <summary>Tests generating, formatting, parsing and shrinking fault schedules.</summary>
 public sealed class ScheduleTests
 {
-    private static readonly FaultKind[] Kinds = Enum.GetValues<FaultKind>();
+    private static readonly FaultKind[] Kinds = [.. Enum.GetValues<FaultKind>().Except([FaultKind.Stop])];
 
     [Fact]
     public void AScheduleRoundTripsThroughText()
     {
-        for (ulong seed = 0; seed < 100; seed++)
+        for (int seed = 0; seed < 100; seed++)
         {
-            Schedule generated = Schedule.Draw(seed, nodes: 5, seconds: 60, Kinds);
+            Schedule generated = Draw(seed);
             Assert.Equal(Kinds, generated.Faults.Select(fault => fault.Kind).Distinct().Order());
             Assert.Equal(generated.Faults, Schedule.Parse(generated.ToString()).Faults);
             Assert.Equal(generated.Faults, Options.Parse(["--nodes", "5", "--schedule", generated.ToString()]).Schedule!.Faults);
@@ -26,13 +25,15 @@ public sealed class ScheduleTests
     {
         const string Text =
             "after 1s cut leader for 3.2s; after 0.3s one-way to 2 for 1s; after 2s one-way from leader for 1s; "
-            + "after 4s ring for 0.005s";
+            + "after 4s ring for 0.005s; after 1s stop followers for 2s; after 1s pause worker-2 for 2s";
         Fault[] faults =
         [
-            new(FaultKind.Cut, Node: null, IsDeaf: false, AfterMs: 1_000, DurationMs: 3_200),
-            new(FaultKind.OneWay, Node: 2, IsDeaf: true, AfterMs: 300, DurationMs: 1_000),
-            new(FaultKind.OneWay, Node: null, IsDeaf: false, AfterMs: 2_000, DurationMs: 1_000),
-            new(FaultKind.Ring, Node: null, IsDeaf: false, AfterMs: 4_000, DurationMs: 5),
+            new(FaultKind.Cut, FaultTarget.Leader, IsDeaf: false, AfterMs: 1_000, DurationMs: 3_200),
+            new(FaultKind.OneWay, new(TargetRole.Node, 2), IsDeaf: true, AfterMs: 300, DurationMs: 1_000),
+            new(FaultKind.OneWay, FaultTarget.Leader, IsDeaf: false, AfterMs: 2_000, DurationMs: 1_000),
+            new(FaultKind.Ring, FaultTarget.Leader, IsDeaf: false, AfterMs: 4_000, DurationMs: 5),
+            new(FaultKind.Stop, new(TargetRole.Followers), IsDeaf: false, AfterMs: 1_000, DurationMs: 2_000),
+            new(FaultKind.Pause, new(TargetRole.Worker, 2), IsDeaf: false, AfterMs: 1_000, DurationMs: 2_000),
         ];
         Assert.Equal(Text, new Schedule(faults).ToString());
         Assert.Equal(faults, Schedule.Parse(Text).Faults);
@@ -44,6 +45,8 @@ public sealed class ScheduleTests
     [InlineData("after 1s kill 0 for 1s")]
     [InlineData("after 1s kill 4 for 1s")]
     [InlineData("after 1s ring for 1s")]
+    [InlineData("after 1s cut nodes for 1s")]
+    [InlineData("after 1s kill worker-1 for 1s")]
     [InlineData("after 1s one-way 2 for 1s")]
     [InlineData("after 1 kill 2 for 1s")]
     [InlineData("after 1s kill 2 for 1s;")]
@@ -58,7 +61,7 @@ public sealed class ScheduleTests
     [Fact]
     public void ShrinkingKeepsOnlyTheFaultsThatTheFailureNeeds()
     {
-        Schedule generated = Schedule.Draw(seed: 1, nodes: 5, seconds: 60, Kinds);
+        Schedule generated = Draw(seed: 1);
         Fault[] needed = [generated.Faults[2], generated.Faults[^4]];
         int runs = 0;
         Schedule shortest = generated.Shortest(shorter =>
@@ -74,7 +77,7 @@ public sealed class ScheduleTests
     public void ShrinkingKeepsOneFaultIfAnyFaultSuffices()
     {
         int runs = 0;
-        Schedule shortest = Schedule.Draw(seed: 1, nodes: 5, seconds: 60, Kinds).Shortest(_ => ++runs > 0);
+        Schedule shortest = Draw(seed: 1).Shortest(_ => ++runs > 0);
         Assert.Single(shortest.Faults);
         Assert.InRange(runs, 1, 6);
     }
@@ -85,7 +88,7 @@ public sealed class ScheduleTests
     [Fact]
     public void ShrinkingReturnsTheLastScheduleThatFailed()
     {
-        Schedule generated = Schedule.Draw(seed: 1, nodes: 5, seconds: 60, Kinds);
+        Schedule generated = Draw(seed: 1);
         var failed = new List<Schedule> { generated };
         int runs = 0;
         Schedule shortest = generated.Shortest(shorter =>
@@ -98,4 +101,6 @@ public sealed class ScheduleTests
         Assert.Equal(3, failed.Count);
         Assert.Same(failed[^1], shortest);
     }
+
+    private static Schedule Draw(int seed) => Options.Parse(["--nodes", "5", "--seed", $"{seed}"]).DrawSchedule();
 }

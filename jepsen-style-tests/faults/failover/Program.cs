@@ -1,63 +1,72 @@
-using System.Net.Sockets;
+using FsCheck;
+using FsCheck.Fluent;
 using RaftQueue.Failover;
 using RaftQueue.Harness;
+using RaftQueue.Nemesis;
 
-// Measures failover in a real cluster and verifies that no confirmed job is lost. Then runs a mixed workload while nodes are
-// killed, and checks its history.
-// Usage: RaftQueue.Failover RAFTQUEUE DIRECTORY [--trials N] [--waiting N] [--faults N] [--seed N] [--port N]
-string program = Path.GetFullPath(args[0]);
-string directory = Path.GetFullPath(args[1]);
-int trials = Option("--trials", 20);
-int waiting = Option("--waiting", 1_000_000);
-int faults = Option("--faults", 20);
-int seed = Option("--seed", Environment.TickCount & int.MaxValue);
-int port = Option("--port", 8610);
-var verdict = new Verdict();
+// Runs an application while its nodes and workers are killed, frozen and stopped, and checks what its callers and handlers saw.
+// FsCheck generates the workload and the faults, and shrinks both after a failure. Started by run.sh, which builds the programs.
+Options options;
 try
 {
-    if (trials > 0)
-        RunTrials();
-    if (faults > 0)
-        RunChecked();
-    if (waiting > 0)
-        new Restarts(program, Path.Combine(directory, "waiting"), port, waiting, verdict).Run();
+    options = Options.Parse(args);
 }
-catch (Exception exception) when (exception is IOException or SocketException)
+catch (FormatException error)
 {
-    verdict.Check(exception.Message, false);
+    Console.Error.WriteLine(error.Message);
+    return 2;
+}
+
+Console.WriteLine($"seed {options.Seed}: {options.Language}, {options.Nodes} nodes, {options.Shards} shard(s)");
+var results = new Dictionary<Scenario, ScenarioResult>(ReferenceEqualityComparer.Instance);
+ScenarioResult? first = null;
+double shrinkEnd = 0;
+Gen<Scenario> scenarios = Scenario
+    .Generate(options.Seconds)
+    .Select(generated => new Scenario(options.Workload ?? generated.Workload, options.Schedule ?? generated.Schedule));
+Scenario? smallest = ScenarioProperty.FindFailure(scenarios, options.Seed, Run, () => Clock.Now < shrinkEnd);
+
+ScenarioResult result = smallest is null ? first! : results[smallest];
+var verdict = new Verdict();
+if (result.Summary is { } summary)
+{
+    Console.WriteLine(string.Join('\n', summary.Lines()));
+    Report.Write(options.Report, summary);
+    Console.WriteLine($"report: {options.Report}");
+}
+
+foreach ((Guarantee guarantee, _) in result.Checks)
+    verdict.Check($"{guarantee.Text}. {guarantee.Finding}", guarantee.Finding is null);
+if (smallest is not null)
+{
+    Console.WriteLine($"logs: {result.Directory}");
+    Console.WriteLine($"to replay: {options.CommandFor(smallest)}");
+}
+else if (options is { Workload: null, Schedule: null, Seconds: >= 60 })
+{
+    // A checker passes trivially if it has nothing to examine. Shorter and explicit scenarios need not exercise every promise.
+    foreach ((Guarantee guarantee, int cases) in result.Checks)
+        verdict.Check($"The run has no case of this promise: {guarantee.Text}", cases > 0);
 }
 
 Console.WriteLine($"{verdict.Passed} passed, {verdict.Failed} failed");
-return verdict.Failed == 0 && verdict.Passed > 0 ? 0 : 1;
+return verdict.Failed == 0 ? 0 : 1;
 
-void RunTrials()
+IReadOnlyList<string> Run(Scenario scenario)
 {
-    using var cluster = new Cluster(program, Path.Combine(directory, "trials"), port);
-    Console.WriteLine(
-        $"new cluster, from starting three processes until all are ready: {cluster.Start().TotalMilliseconds:0} ms"
-    );
-    var run = new Trials(cluster, verdict, "failover");
-    run.Run("kill -9 of the leader", Signals.Kill, trials);
-    run.Run("SIGTERM of the leader", Signals.Terminate, trials);
-    run.Run("SIGSTOP of the leader, as when its machine hangs or its cable is cut", Signals.Stop, trials);
-    List<string> leased = Jobs.LeaseAll(cluster.WaitUntilCaughtUp(), "failover");
-    var distinct = new HashSet<string>(leased, StringComparer.Ordinal);
-    int missing = run.Confirmed.Count(job => !distinct.Contains(job));
-    Console.WriteLine($"confirmed {run.Confirmed.Count:N0} jobs, delivered {leased.Count:N0}, missing {missing:N0}");
-    verdict.Check("no confirmed job is missing", missing == 0);
-    verdict.Check("no job was delivered twice", distinct.Count == leased.Count);
-}
+    Console.WriteLine($"running {scenario.Workload.Count} activities with {scenario.Schedule.Faults.Count} faults");
+    ScenarioResult outcome = ScenarioResult.Of(scenario, options, Path.Combine(options.Directory, $"run{results.Count + 1}"));
+    results[scenario] = outcome;
+    if (outcome.Broken is [var broken, ..])
+        Console.WriteLine($"broken: {broken.Text}. {broken.Finding}");
+    else
+        Directory.Delete(outcome.Directory, recursive: true);
+    if (first is null)
+    {
+        (first, shrinkEnd) = (outcome, Clock.Now + options.ShrinkTime.TotalSeconds);
+        if (outcome.Broken.Count > 0 && options.ShrinkTime > TimeSpan.Zero)
+            Console.WriteLine($"shrinking for up to {options.ShrinkTime.TotalMinutes} minutes: {options.CommandFor(scenario)}");
+    }
 
-void RunChecked()
-{
-    using var cluster = new Cluster(
-        program,
-        Path.Combine(directory, "checked"),
-        port,
-        $"\"MaxPendingRequests\": {CheckedRun.Capacity},"
-    );
-    cluster.Start();
-    new CheckedRun(cluster, verdict, Path.Combine(directory, "checked"), seed).Run(faults);
+    return [.. outcome.Broken.Select(guarantee => guarantee.Text)];
 }
-
-int Option(string name, int fallback) => Array.IndexOf(args, name) is var at and >= 0 ? int.Parse(args[at + 1]) : fallback;

@@ -1,21 +1,97 @@
 #!/usr/bin/env bash
-# Repeatedly removes the leader of a real three-process cluster with kill -9, SIGTERM or SIGSTOP. Measures how long it takes until
-# enqueues are confirmed again and until the node is back, and eight restarts with a million jobs. Times are printed but not
-# checked; a missing confirmed job is a failure. Then clients run a mixed load against all nodes while nodes are killed, paused
-# or out of capacity for new work. The simulator's checkers (../../Checkers) check the history and every node's jobs and log.
+# Runs an application on a real cluster while the leader, followers, all nodes and workers are killed, frozen and stopped. The
+# application enqueues, schedules and deduplicates jobs, with groups, ordered batches, follow-up jobs, steps, messages, limits and
+# progress reports, and an operator edits and retries jobs. Then the suite checks the promises of the guides against what the
+# callers and handlers saw, and writes the report as a single HTML page.
 #
-# Options: --trials N (20), --waiting N (1000000), --faults N (20) for the checked run; 0 skips that part.
-# Also --seed N and --port N. In CI, the default is a short run. With --native, the nodes run the native executable that is
-# shipped, which takes minutes to build and needs a C compiler. Ends with "N passed, N failed".
+#   jepsen-style-tests/faults/failover/run.sh [--language dotnet|python|typescript] [--seconds 60] [--nodes 3|5] [--shards 1|4]
+#                                             [--seed N] [--workload ACTIVITIES] [--schedule FAULTS] [--shrink 10]
+#                                             [--report FILE] [--port 8610] [--native] [--release VERSION]
+#
+# --native uses the native executable that is shipped, which takes minutes to build and needs a C compiler.
+# --release uses the nodes and clients of a release in tests/previous-release.txt, from 1.1.0 on.
+#
+# FsCheck generates the workload and the faults from the seed. After a failure, it shrinks both for up to --shrink minutes, and
+# the suite prints the broken promise, the directory of the logs, and the smallest failing scenario as a command:
+#
+#   --workload "20 changes; 3 orders of 5000 bytes" --schedule "after 1.5s kill leader for 2s; after 0.3s pause worker-2 for 4s"
+#
+# Each activity is one customer, who repeats that many jobs until the last fault is healed; Workload/ActivityKind.cs lists the
+# kinds. Each delay is measured from the start of the previous fault. The faults are kill, pause and stop. Their target is a node
+# id, leader, follower, followers, nodes, worker-1 or worker-2. The schedule "none" has no faults.
+#
+# Needs no root. Python needs the Debian package python3-aiohttp, and TypeScript needs node and npm. Ends with "N passed, N
+# failed".
 set -uo pipefail
-cd "$(dirname "$0")" || exit 1
-export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
-[ $# -gt 0 ] || [ "${CI:-}" != true ] || set -- --trials 3 --waiting 0 --faults 10
-work="$(mktemp -d)"
-trap '[ $? -eq 1 ] || rm -rf "$work"' EXIT # the logs of a failed run are kept
+case "${1:-}" in -h | --help) sed -n '2,/^set /s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
+export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 PYTHONDONTWRITEBYTECODE=1
+unset RAFTQUEUE_TOKEN RAFTQUEUE_TOKEN_FILE
+from="$PWD"
+cd "$(dirname "$0")/../../.." || exit 1
+root="$PWD"
+suite=jepsen-style-tests/faults/failover
+
+language=dotnet
 build=ordinary
-[[ " $* " != *" --native "* ]] || build=native
-echo "building the suite and the $build program"
-{ ../../../tests/scripts/build.sh . && ../../../tests/scripts/publish.sh "$work/program" "$build"; } \
-  >"$work/build" 2>&1 || { cat "$work/build"; echo "0 passed, 1 failed"; exit 1; }
-bin/Release/net10.0/RaftQueue.Failover "$work/program/raftqueue" "$work" "$@"
+release=""
+build_options=""
+options=()
+while [ $# -gt 0 ]; do
+  case "$1" in
+    --native) build=native build_options+=" $1" ;;
+    --release) release="${2:-none}" && build_options+=" $1 $release" && shift ;;
+    --language) language="${2:-}" ;;&
+    --language[=:]*) language="${1#--language?}" ;;&
+    *) options+=("$1") ;;
+  esac
+  shift
+done
+
+work="$(mktemp -d)"
+harness=""
+clean_up() {
+  local status=$?
+  trap '' INT TERM
+  [ -z "$harness" ] || { kill -9 -- "-$harness" && wait "$harness"; } 2>/dev/null
+  [ "$status" -eq 1 ] || rm -rf "$work" # the logs of a failed run are kept
+}
+trap clean_up EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM
+
+# Sets `program` to the server, and `application` to the command that starts the application with the clients in `sources`.
+build_programs() {
+  local sources="$root"
+  program="$work/program/raftqueue"
+  tests/scripts/build.sh "$suite" || return
+  if [ -n "$release" ]; then
+    sources="$(tests/scripts/previous-release.sh --version "$release" program)" || return
+    program="$sources/out/program/raftqueue"
+  else
+    tests/scripts/publish.sh "$work/program" "$build" || return
+  fi
+  case "$language" in
+    python) application="env PYTHONPATH='$sources/clients/python/src' /usr/bin/python3 '$root/$suite/application/application.py'" ;;
+    typescript)
+      application="node '$work/typescript/application.mjs'"
+      "$sources/tests/scripts/typescript-client.sh" "$work/typescript" && cp "$suite/application/application.mjs" "$work/typescript"
+      ;;
+    *)
+      application="'$sources/$suite/application/dotnet/bin/Release/net10.0/RaftQueue.Failover.Application'"
+      [ -n "$release" ] || { tests/scripts/build.sh "$suite/application/dotnet"; return; }
+      mkdir -p "$sources/$suite/application/dotnet" &&
+        cp "$suite"/application/dotnet/*.cs{,proj} "$sources/$suite/application/dotnet" &&
+        RAFTQUEUE_BUILT="" tests/scripts/build.sh "$sources/$suite/application/dotnet"
+      ;;
+  esac
+}
+
+echo "building the suite, the application and the server"
+build_programs >"$work/build" 2>&1 || { tail -20 "$work/build" && echo "0 passed, 1 failed" && exit 1; }
+cd "$from" || exit 1 # the report's path may be relative
+set -m               # The harness gets its own process group, so that an interruption also ends its workers.
+"$root/$suite/bin/Release/net10.0/RaftQueue.Failover" --directory "$work" --program "$program" --application "$application" \
+  --build-options "$build_options" "${options[@]}" </dev/null &
+harness=$!
+set +m
+wait "$harness"

@@ -17,6 +17,7 @@ if (isShort && names.Length == 0)
     names = ["slow-disks", "slow-dns"];
 if (withTls)
     PeerCertificates.Issue($"{args[0]}/bin/raftqueue", args[0], Network.Nodes.Select(Network.HostName));
+MachineStalls.Start();
 var network = new Network(args[1]);
 NameServer.Start(Network.FirstNameServer);
 NameServer.Start(Network.Harness);
@@ -26,7 +27,7 @@ List<string[]> table =
 ];
 foreach (Row row in Rows.All.Where(row => names.Length == 0 || names.Contains(row.Name)))
 {
-    var result = new RowResult(row.Name, args[0], checksTargets: !isShort);
+    var result = new RowResult(row.Name, args[0], checksTargets: true, isShort);
     var etcd = new RowResult($"{row.Name}-etcd", args[0], checksTargets: false);
     Run(new QueueTrial(network, result, withTls), row.Run);
     if (withEtcd && row.Run is Action<Trial> portable)

@@ -82,9 +82,9 @@ internal sealed class QueueTrial(Network network, RowResult result, bool withTls
     public override void Observe(int seconds)
     {
         Clock.Sleep(seconds);
-        // Without the targets, a single round would accept a cluster that finishes one job and then stalls.
-        for (int round = 0; round < (Result.ChecksTargets ? 1 : 5); round++)
-            CheckProgress(Result.ChecksTargets ? MaxFaultSeconds - seconds : Clock.TimeoutSeconds);
+        // A single round would accept a cluster that finishes one job and then stalls.
+        for (int round = 0; round < (Result.IsShort ? 5 : 1); round++)
+            CheckProgress(Result.IsShort ? (int)(2 * Outages.MaxSeconds) : MaxFaultSeconds - seconds);
     }
 
     public void CheckProgress(int timeoutSeconds)

@@ -1,7 +1,11 @@
+using RaftQueue.Harness;
+
 namespace RaftQueue.Gray;
 
 /// <summary>The checks, measurements and files of one row.</summary>
-internal sealed class RowResult(string name, string scratch, bool checksTargets)
+/// <param name="checksTargets">False for etcd, which is only measured.</param>
+/// <param name="isShort">Whether this is a run for a shared machine, whose targets allow one more election.</param>
+internal sealed class RowResult(string name, string scratch, bool checksTargets, bool isShort = false)
 {
     private readonly List<(string What, string Value, string Target, bool IsMet)> _measures = [];
     private bool _hasFailed;
@@ -13,7 +17,7 @@ internal sealed class RowResult(string name, string scratch, bool checksTargets)
 
     public string Folder => Path.Combine(scratch, name);
 
-    public bool ChecksTargets => checksTargets;
+    public bool IsShort => isShort;
 
     public void Check(string description, bool holds)
     {
@@ -35,11 +39,16 @@ internal sealed class RowResult(string name, string scratch, bool checksTargets)
             Check($"{what}: {value} (target: {target})", isMet);
     }
 
-    public void Seconds(string what, double seconds, int? max = null) =>
-        Measure(what, $"{seconds:0.0} s", max is null ? "" : $"at most {max} s", max is null || seconds <= max);
+    public void Seconds(string what, double seconds, int? max = null)
+    {
+        double? limit = max + (isShort ? Outages.MaxMedianSeconds : 0);
+        Measure(what, $"{seconds:0.0} s", limit is null ? "" : $"at most {limit:0.#} s", limit is null || seconds <= limit);
+    }
 
     public void Count(string what, long count, int max) =>
         Measure(what, $"{count}", max == 0 ? "0" : $"at most {max}", count <= max);
+
+    public void Elections(long count, int max) => Count("elections", count, max + (isShort ? 1 : 0));
 
     public IEnumerable<string[]> TableRows(RowResult etcd) =>
         _measures.Select(measure =>

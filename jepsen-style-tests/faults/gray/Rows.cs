@@ -29,7 +29,7 @@ internal static class Rows
         trial.DelaySyncs(200, trial.Cluster.All);
         trial.Observe(seconds: 10);
         trial.MeasureWriteGap(start, maxSeconds: 1);
-        trial.Result.Count("elections", trial.Term - term, max: 0);
+        trial.Result.Elections(trial.Term - term, max: 0);
     }
 
     private static void SlowFollower(Trial trial)

@@ -4,9 +4,9 @@
 #
 #   jepsen-style-tests/faults/gray/run.sh [--short] [--no-etcd] [--plain] [--only ROW…]
 #
-# ../../README.md lists the rows. The targets are times, so they need an otherwise idle machine. --short checks no target, omits
-# etcd, and by default runs only slow-disks and slow-dns. The logs of failed rows are kept. RaftQueue's nodes connect to each
-# other with TLS, unless --plain is given.
+# ../../README.md lists the rows. The targets are times, so they need an otherwise idle machine. --short allows one more election
+# in each target, omits etcd, and by default runs only slow-disks and slow-dns. The logs of failed rows are kept. RaftQueue's
+# nodes connect to each other with TLS, unless --plain is given.
 #
 # Needs root, gcc, iproute2, iptables, node, npm and python3-aiohttp, and for etcd also strace and micromamba, which installs it
 # in out/tools. Ends with "N passed, N failed".

@@ -2,7 +2,7 @@ namespace RaftQueue.Overload;
 
 /// <summary>
 /// Prints a row's checks, which must hold in every run, and its measurements, whose medians have targets. A median would hide an
-/// outage in one run, so every run must also reach a third of a minimum, and must recover.
+/// outage in one run, so every run must also reach two thirds of a minimum, and stay within twice a maximum.
 /// </summary>
 internal sealed class Report(string row)
 {
@@ -24,9 +24,9 @@ internal sealed class Report(string row)
             string range = values.Length > 1 ? $" ({values[0]:0.#} to {values[^1]:0.#})" : "";
             string text = $"{name}: {median:0.#}{range}";
             if (min is not null)
-                Check($"{text}, at least {min}", median >= min && values[0] >= min / 3);
+                Check($"{text}, at least {min}", median >= min && values[0] >= 2 * min / 3);
             else if (max is not null)
-                Check($"{text}, at most {max}", median <= max && double.IsFinite(values[^1]));
+                Check($"{text}, at most {max}", median <= max && values[^1] <= 2 * max);
             else
                 Console.WriteLine($"        {row}: {text}");
         }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net.Sockets;
 using RaftQueue.Checkers;
 using RaftQueue.Harness;
+using RaftQueue.Nemesis;
 using RaftQueue.Partition;
 
 // Partitions, kills and pauses real nodes while clients work, then checks the history. After a failure it retries with fewer
@@ -18,7 +19,7 @@ catch (FormatException error)
 }
 
 var verdict = new Verdict();
-Schedule schedule = options.Schedule ?? Schedule.Draw((ulong)options.Seed, options.Nodes, options.Seconds, options.Faults);
+Schedule schedule = options.Schedule ?? options.DrawSchedule();
 IReadOnlyList<(string What, int Count)> evidence = Try(schedule, verdict);
 IReadOnlyList<string> broken = FailedProperties(verdict);
 
@@ -89,29 +90,34 @@ IReadOnlyList<(string What, int Count)> Run(Schedule faults, Verdict into)
     run.ReplaysLog = !options.HasLimit; // The reference model does not lend permits between shards.
     using LimitedWorkers? limited = options.HasLimit ? new LimitedWorkers(cluster) : null;
     limited?.Start();
-    IReadOnlyList<InjectedFault> injected = new FaultRunner(cluster, network, run.Calls, into).Run(faults);
+    FaultTimeline timeline = new FaultRunner(cluster)
+    {
+        CutLinks = network.Cut,
+        BeforeHealingSoleFault = new MajorityCheck(run.Calls, into).AwaitService,
+    }.Run(faults);
     limited?.Finish(into);
     (History history, IReadOnlyList<(string Property, string? Finding)> findings) = run.End();
     foreach ((string property, string? finding) in findings)
         into.Check(finding ?? property, finding is null);
-    if (injected.Any(fault => fault.Fault.Kind is not (FaultKind.Kill or FaultKind.Pause)))
+    if (timeline.Faults.Any(fault => !fault.Fault.HitsProcesses))
         into.Check("the cuts dropped no packets", network.Lost > 0);
+    RunSummary summary = HistorySummary.Of(history.Operations, timeline, findings, options.Nodes, options.CommandFor(faults));
+    string? outage = summary.Guarantees.Single(guarantee => guarantee.Text == HistorySummary.Availability).Finding;
+    into.Check($"P11: {outage}", outage is null);
 
     // The report covers the last failing run, or the first run if none failed.
     if (into != verdict && into.Failed == 0)
         return [];
-    var summary = new RunSummary(history.Operations, injected, Guarantee.Of(findings), options.CommandFor(faults));
-    foreach (string line in summary.Summary())
+    foreach (string line in summary.Lines())
         Console.WriteLine(line);
-    Report.Write(options.Report, summary, options.Nodes);
+    Report.Write(options.Report, summary);
     Console.WriteLine($"report: {options.Report}");
 
-    // Liveness (P11) is omitted because this test does not overload nodes. Raft safety (P10) is omitted if the calls' terms are
-    // unknown because the log was compacted.
+    // Raft safety (P10) is omitted if the calls' terms are unknown because the log was compacted.
     bool hasLog = history.Operations.Any(call => call.Term > 0);
     return
     [
-        .. Evidence.Of(history).Where(one => one.What[..3] != "P11" && (hasLog || one.What[..3] != "P10")),
+        .. Evidence.Of(history).Where(one => hasLog || one.What[..3] != "P10"),
         .. FlowEvidence.Of(run.Flows!, options.Shards),
         .. limited?.Evidence ?? [],
     ];

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using RaftQueue.Client;
 using RaftQueue.Client.Administration;
 using RaftQueue.Client.Workers;
+using RaftQueue.Harness;
 
 namespace RaftQueue.Upgrade;
 
@@ -23,6 +24,7 @@ internal sealed class Orders(IReadOnlyList<Uri> servers) : IDisposable
     private readonly CancellationTokenSource _stopProducers = new();
     private readonly CancellationTokenSource _stopWorker = new();
     private readonly ConcurrentQueue<string> _errors = new();
+    private readonly ConcurrentQueue<double> _confirmations = new();
     private Task _producers = Task.CompletedTask;
     private Task _worker = Task.CompletedTask;
     private int _placed;
@@ -30,6 +32,7 @@ internal sealed class Orders(IReadOnlyList<Uri> servers) : IDisposable
 
     public async Task StartAsync()
     {
+        MachineStalls.Start();
         await _client.Administration.PutLimitAsync("bank", new() { Concurrency = 8, Scope = LimitScope.Cluster });
         await _client.Administration.PutQueueAsync("notices", new QueueSettings { DeadLetterQueue = "undelivered" });
         await _client.PutScheduleAsync("tick", new NewSchedule("ticks") { Every = TimeSpan.FromSeconds(1) });
@@ -43,12 +46,18 @@ internal sealed class Orders(IReadOnlyList<Uri> servers) : IDisposable
         _producers = Task.WhenAll(Enumerable.Range(0, Producers).Select(_ => ProduceAsync()));
     }
 
-    /// <summary>Waits until some more orders have passed through the cluster as it is now.</summary>
+    /// <summary>
+    /// Waits until some more orders have passed through the cluster as it is now. Returns false if that takes longer than an
+    /// interruption of the producers followed by one of the worker.
+    /// </summary>
     public async Task<bool> AdvanceAsync()
     {
         int target = Volatile.Read(ref _shipped) + 10;
-        return await Wait.UntilAsync(() => Task.FromResult(Volatile.Read(ref _shipped) >= target));
+        return await Wait.UntilAsync(() => Task.FromResult(Volatile.Read(ref _shipped) >= target), 2 * Outages.MaxSeconds);
     }
+
+    /// <summary>Returns the longest time in seconds without a confirmed order, since a time of <see cref="Clock"/>.</summary>
+    public double LongestGapSince(double start) => Clock.LongestGap(_confirmations, start, Clock.Now);
 
     public async Task FinishAsync(Checks checks)
     {
@@ -96,6 +105,7 @@ internal sealed class Orders(IReadOnlyList<Uri> servers) : IDisposable
                 );
                 await _client.EnqueueAsync("shipments", job with { DependsOn = [payment.Id], Group = $"{order % 5}" });
                 await _client.EnqueueAsync("notices", job with { Delay = TimeSpan.FromMilliseconds(100) });
+                _confirmations.Enqueue(Clock.Now);
                 // Waiting for the payment keeps the backlog small on a slow machine.
                 if (await _client.WaitForJobAsync(payment.Id, TimeSpan.FromSeconds(1)) is null)
                     _errors.Enqueue($"order {order}: the payment {payment.Id} was not found");

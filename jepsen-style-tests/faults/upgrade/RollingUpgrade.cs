@@ -23,6 +23,7 @@ internal sealed class RollingUpgrade : IDisposable
     private readonly Orders _orders;
     private readonly TeamToken _token;
     private readonly RaftQueueClient[] _clients;
+    private readonly List<double> _interruptions = [];
 
     public RollingUpgrade(string previous, string current, byte version, string directory, Checks checks)
     {
@@ -103,6 +104,11 @@ internal sealed class RollingUpgrade : IDisposable
         await _token.RevokeAsync();
         await StepAsync("the nodes agree after the revocation", leader: 3);
         await _orders.FinishAsync(_checks);
+        _checks.That(
+            "the restarts cause no downtime",
+            Outages.CheckMedian(_interruptions) is null && _interruptions.Max() <= Outages.MaxSeconds,
+            $"no order was confirmed for {string.Join(", ", _interruptions.Select(seconds => $"{seconds:0.0} s"))}"
+        );
     }
 
     public void PrintLogs()
@@ -151,10 +157,12 @@ internal sealed class RollingUpgrade : IDisposable
     private void Restart(int id, string program, bool losesData = false, int signal = Signals.Terminate)
     {
         ReleaseNode node = _nodes[id - 1];
+        double start = Clock.Now;
         node.Send(signal);
         node.WaitForExit();
         // The clients' retries would hide an outage that lasts only until the node is back.
         _checks.That($"orders are shipped without node {id}", _orders.AdvanceAsync().GetAwaiter().GetResult());
+        _interruptions.Add(_orders.LongestGapSince(start));
         if (losesData)
             Directory.Delete(node.DataDirectory, recursive: true);
         node.Program = program;

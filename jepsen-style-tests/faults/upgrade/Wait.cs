@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using RaftQueue.Harness;
 
 namespace RaftQueue.Upgrade;
 
@@ -7,13 +7,13 @@ internal static class Wait
     /// <summary>Long enough for a lease to expire and for its job to pass the backoff on a slow machine.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>Polls a condition. Returns false if it does not hold within <see cref="Timeout"/>.</summary>
-    public static async Task<bool> UntilAsync(Func<Task<bool>> condition)
+    /// <summary>Polls a condition. Returns false if it does not hold in time, by default within <see cref="Timeout"/>.</summary>
+    public static async Task<bool> UntilAsync(Func<Task<bool>> condition, double? timeoutSeconds = null)
     {
-        long start = Stopwatch.GetTimestamp();
+        double start = Clock.Now;
         while (!await condition())
         {
-            if (Stopwatch.GetElapsedTime(start) > Timeout)
+            if (MachineStalls.RunningSeconds(start, Clock.Now) > (timeoutSeconds ?? Timeout.TotalSeconds))
                 return false;
             await Task.Delay(50);
         }

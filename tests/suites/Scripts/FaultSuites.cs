@@ -8,19 +8,33 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
     private const string Kubelet = $"{Network} micromamba containerd runc curl openssl jq python3";
 
     [Fact, Suite("simulation", Tier.Core)]
-    public void Simulation() => Script("jepsen-style-tests/Simulation/run.sh 1");
+    public void Simulation() => Script("jepsen-style-tests/Simulation/run.sh 100");
 
-    [Fact, Suite("simulation-5", Tier.All)]
-    public void Simulation5() => Script("jepsen-style-tests/Simulation/run.sh 5");
+    [Fact, Suite("simulation-300", Tier.All)]
+    public void Simulation300() => Script("jepsen-style-tests/Simulation/run.sh 300");
 
     [Fact, Suite("simulation-long", Tier.Soak)]
-    public void SimulationLong() => Script("jepsen-style-tests/Simulation/run.sh ${SOAK_MINUTES:-60}");
+    public void SimulationLong() => Script("jepsen-style-tests/Simulation/run.sh $((40 * ${SOAK_MINUTES:-60}))");
 
     [Fact, Suite("mutants", Tier.All)]
     public void Mutants() => Script("jepsen-style-tests/mutants/run.sh", needs: "git");
 
     [Fact, Suite("failover", Tier.Core)]
     public void Failover() => Script("jepsen-style-tests/faults/failover/run.sh");
+
+    [Fact, Suite("failover-python", Tier.All)]
+    public void FailoverPython() =>
+        Script("jepsen-style-tests/faults/failover/run.sh --language python --shards 4", needs: Clients);
+
+    [Fact, Suite("failover-typescript", Tier.All)]
+    public void FailoverTypeScript() =>
+        Script("jepsen-style-tests/faults/failover/run.sh --language typescript --nodes 5", needs: Clients);
+
+    [Fact, Suite("failover-long", Tier.Soak)]
+    public void FailoverLong() => Script("jepsen-style-tests/faults/failover/matrix.sh 30", needs: Clients);
+
+    [Fact, Suite("failover-mutants", Tier.Soak)]
+    public void FailoverMutants() => Script("jepsen-style-tests/mutants/failover.sh", needs: "git");
 
     [Fact, Suite("partition", Tier.Core)]
     public void Partition() => Script("jepsen-style-tests/faults/partition/run.sh", needs: Network);

@@ -1,0 +1,163 @@
+using System.Diagnostics;
+using RaftQueue.Client;
+using RaftQueue.Client.Administration;
+using RaftQueue.Harness;
+using RaftQueue.Nemesis;
+
+namespace RaftQueue.Failover;
+
+/// <summary>Runs one scenario on a new cluster, with new processes of the application.</summary>
+internal sealed class ScenarioRun : IDisposable
+{
+    /// <summary>
+    /// The time for the remaining work after the last fault: a lease must expire, clients must reconnect, and a customer's round
+    /// takes a few seconds.
+    /// </summary>
+    public const int FinishSeconds = 10 * Queues.LeaseMs / 1_000;
+
+    private readonly Options _options;
+    private readonly string _directory;
+    private readonly Cluster _cluster;
+    private readonly WorkerProcess[] _workers;
+    private readonly RaftQueueClient _operator;
+    private readonly CancellationTokenSource _abandon = new();
+    private readonly CallerLog _callers = new();
+
+    /// <param name="directory">A new directory for the data, events and logs of all processes.</param>
+    public ScenarioRun(Options options, string directory)
+    {
+        (_options, _directory) = (options, directory);
+        NodeEndpoints[] endpoints =
+        [
+            .. Enumerable.Range(options.Port, options.Nodes).Select(port => new NodeEndpoints("127.0.0.1", port, port + 1_000)),
+        ];
+        _cluster = new Cluster(options.Program, directory, endpoints, $"\"Shards\": {options.Shards},");
+        _workers =
+        [
+            .. Enumerable
+                .Range(1, Scenario.Workers)
+                .Select(id => new WorkerProcess(StartApplication, EventFile, Path.Combine(directory, $"worker{id}.log"))),
+        ];
+        _operator = new RaftQueueClient(
+            new RaftQueueClientOptions
+            {
+                Servers = [.. _cluster.All.Select(node => node.Address)],
+                MaxRetryDuration = ProducerProcess.RetryDuration,
+            }
+        );
+    }
+
+    /// <summary>When new leaders took over, after <see cref="RunAsync"/>.</summary>
+    public IReadOnlyList<double> NewLeaders { get; private set; } = [];
+
+    /// <summary>The errors that ended a customer's activity, after <see cref="RunAsync"/>.</summary>
+    public IReadOnlyList<string> FailedCalls { get; private set; } = [];
+
+    private string EventFile => Path.Combine(_directory, "events.jsonl");
+
+    /// <summary>Runs the scenario, and waits for the remaining work.</summary>
+    /// <exception cref="IOException">
+    /// A process did not start or stop, exited unexpectedly, or the cluster did not recover.
+    /// </exception>
+    public async Task<Observations> RunAsync(Scenario scenario)
+    {
+        _cluster.Start();
+        Array.ForEach(_workers, worker => worker.Start());
+        using var leaders = new LeaderWatcher(_cluster);
+        using var producer = new ProducerProcess(
+            StartApplication,
+            Path.Combine(_directory, "producer.log"),
+            _callers,
+            _abandon.Token
+        );
+        await Queues.ConfigureAsync(_operator.Administration);
+
+        var runner = new FaultRunner(_cluster) { Workers = _workers };
+        Task<FaultTimeline> faults = Task.Factory.StartNew(
+            () => runner.Run(scenario.Schedule),
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
+        Task<string?[]> customers = Task.WhenAll(
+            scenario.Workload.Select((activity, index) => PerformAsync(activity, index + 1, producer, faults))
+        );
+        FaultTimeline timeline = await faults;
+        double healed = Clock.Now;
+        Clock.Until(() => customers.IsCompleted, FinishSeconds);
+        await _abandon.CancelAsync();
+        FailedCalls = [.. (await customers).OfType<string>()];
+        IReadOnlyList<StoredJob> stored = await AwaitRemainingJobsAsync(healed);
+
+        runner.RequireRunning();
+        Array.ForEach(_workers, worker => worker.Dispose());
+        NewLeaders = leaders.NewLeaders;
+        return new Observations(_callers, HandlerRun.Parse(File.ReadLines(EventFile)), stored, timeline);
+    }
+
+    public void Dispose()
+    {
+        _abandon.Cancel();
+        _abandon.Dispose();
+        _operator.Dispose();
+        Array.ForEach(_workers, worker => worker.Dispose());
+        _cluster.Dispose();
+    }
+
+    /// <summary>Returns the error that ended the activity, or null.</summary>
+    private async Task<string?> PerformAsync(Activity activity, int number, ProducerProcess producer, Task faults)
+    {
+        string name = $"{Activity.NameOf(activity.Kind)}-{number}";
+        try
+        {
+            await new Customer(name, activity, producer, _operator, _callers, _abandon.Token).RunAsync(faults);
+            return null;
+        }
+        catch (OperationCanceledException)
+        {
+            return $"{name} was still waiting {FinishSeconds} s after the last fault was healed.";
+        }
+        catch (Exception exception) when (exception is IOException or RaftQueueException)
+        {
+            return $"{name}: {exception.Message}";
+        }
+    }
+
+    /// <summary>Lists all jobs until they have succeeded, including follow-up jobs that were in flight between shards.</summary>
+    private async Task<IReadOnlyList<StoredJob>> AwaitRemainingJobsAsync(double healed)
+    {
+        int expected = _callers.Jobs.DistinctBy(job => job.Id).Sum(job => job.Script.Then is null ? 1 : 2);
+        while (true)
+        {
+            var jobs = new List<StoredJob>();
+            foreach (string queue in Queues.All)
+            {
+                await foreach (JobInfo job in _operator.Administration.ListJobsAsync(new JobFilter { Queue = queue }))
+                    jobs.Add(new StoredJob(job.Id, job.State.ToString().ToLowerInvariant(), job.Result?.To<JobResult>()));
+            }
+
+            bool isDone = jobs.Count >= expected && jobs.TrueForAll(job => job.HasSucceeded);
+            if (isDone || MachineStalls.RunningSeconds(healed, Clock.Now) > FinishSeconds)
+                return jobs;
+            await Task.Delay(TimeSpan.FromMilliseconds(500));
+        }
+    }
+
+    private Process StartApplication(string redirections, string[] arguments)
+    {
+        // Because of exec, signals go directly to the application. Each process prefers another node.
+        var start = new ProcessStartInfo(
+            "/bin/sh",
+            ["-c", $"exec {_options.Application} \"$@\" {redirections}", "sh", .. arguments]
+        )
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            UseShellExecute = false,
+        };
+        string[] servers = [.. _cluster.All.Select(node => node.Endpoints!.Http)];
+        Random.Shared.Shuffle(servers);
+        start.Environment["RAFTQUEUE_SERVER"] = string.Join(',', servers);
+        return Process.Start(start)!;
+    }
+}

@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# Checks that the failover suite detects bugs with generated scenarios: in a node, in a worker, and in release 1.1.0, whose .NET
+# worker acked ordered batches backwards. Ends with "N passed, N failed".
+cd "$(dirname "$0")/../.." || exit 1
+. tests/scripts/suite.sh
+suite=jepsen-style-tests/faults/failover
+application="$suite/application/dotnet"
+
+detects() { # detects PROMISE OPTION…
+  TMPDIR="$scratch" "$suite/run.sh" "${@:2}" >"$scratch/run" 2>&1
+  grep -m 1 "^FAILED: $1" "$scratch/run" | cut -c 9-400
+}
+
+is_shrunk() { grep -E '^to replay: .* --workload "[0-9]+ changes" --schedule "[^;]*"$' "$scratch/run"; }
+
+on_failure() { tail -30 "$scratch/run"; }
+
+for project in src/RaftQueue "$application"; do
+  jepsen-style-tests/mutants/build.sh "$project" >"$scratch/build" 2>&1 || abort "the mutant build succeeds" "$scratch/build"
+done
+RAFTQUEUE_MUTANT=CutOffLeaderCommits check "a node that confirms before it replicates is detected" \
+  detects "A write is confirmed only when a majority" --shrink 0 --seconds 90 \
+  --program out/mutants/src/RaftQueue/bin/Mutants/net10.0/raftqueue
+RAFTQUEUE_WORKER_MUTANT=AckBeforeHandlerEnds check "a worker that acks before its handler ends is detected" \
+  detects "A job succeeds only when its handler has finished" --shrink 0 --seconds 10 \
+  --application "'$PWD/out/mutants/$application/bin/Mutants/net10.0/RaftQueue.Failover.Application'"
+check "the backward acks of 1.1.0 are detected" detects "The follow-up jobs of an ordered batch" --release 1.1.0 --seconds 20
+check "they are shrunk to one group and at most one fault" is_shrunk
+finish

@@ -126,7 +126,7 @@ public sealed partial class JobModel
         if (items.Any(IsForbidden))
             return Forbidden();
         var rows = new List<string>();
-        List<(ModelJob Job, ResultCode Code)> deferred = [];
+        List<Deferral> deferred = [];
         foreach (ModelItem sent in items.Select(WithoutCancelledWait))
         {
             ModelItem item = sent.ThenOnlyIfDead && !IsFatal(sent) ? sent with { FollowUps = [] } : sent;
@@ -169,14 +169,14 @@ public sealed partial class JobModel
 
     /// <summary>Returns why an item with a valid token has no effect, or null if it is applied.</summary>
     /// <param name="deferred">The members of ordered batches whose items this command has deferred.</param>
-    private (ResultCode Code, int Position)? RejectionOf(ModelItem item, string verb, List<(ModelJob, ResultCode)> deferred)
+    private (ResultCode Code, int Position)? RejectionOf(ModelItem item, string verb, List<Deferral> deferred)
     {
         bool hasLinks = item.FollowUps.Count + item.DependsOn.Count > 0;
         if ((!hasLinks && deferred.Count == 0) || !IsTokenValid(item.Token, verb, out ModelJob? job, out _))
             return null;
-        foreach ((ModelJob other, ResultCode code) in deferred)
+        foreach ((ModelJob other, long position, ResultCode code) in deferred)
         {
-            if (other.Queue != job!.Queue || other.Group != job.Group || other.KeptPosition >= job.KeptPosition)
+            if (other.Queue != job!.Queue || other.Group != job.Group || position >= job.KeptPosition)
                 continue;
             Coverage.Add("outcomes deferred with an earlier one of their ordered batch");
             return (code, LeaseVerbRow.EarlierJob);
@@ -186,8 +186,8 @@ public sealed partial class JobModel
             return null;
         (ResultCode Code, int Position)? rejection = RejectionOfWait(job!, item)
             ?? Rejection(item.FollowUps, verb == "ack" && job!.WindowEnd is null ? job : null, job!.CancelRequested);
-        if (rejection?.Code.DefersItem() == true && job!.KeptPosition != 0 && Gates.DefersRestOfSequence)
-            deferred.Add((job, rejection.Value.Code));
+        if (rejection?.Code.DefersItem() == true && (job!.KeptPosition != 0 || job.HasGroupSlot) && Gates.DefersRestOfSequence)
+            deferred.Add(new(job, job.KeptPosition, rejection.Value.Code));
         return rejection;
     }
 

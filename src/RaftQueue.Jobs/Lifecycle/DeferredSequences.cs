@@ -14,11 +14,13 @@ internal sealed class DeferredSequences(JobGroups groups)
 
     public void Clear() => _members.Clear();
 
-    /// <summary>Records why a job's outcome was deferred, if the job is a member.</summary>
+    /// <summary>Records why a job's outcome was deferred, if members of a sequence may follow the job.</summary>
     public void Add(QueueState queue, long slot, in JobRecord job, ResultCode code)
     {
         if (TryGetTurn(queue, slot, job, out long turn))
             _members.Add((job.Queue, groups.GroupOf(job), turn, code));
+        else if (job.Has(JobFlags.HasGroupSlot)) // After an expiry, the group has admitted its first member again.
+            _members.Add((job.Queue, groups.GroupOf(job), long.MinValue, code));
     }
 
     /// <summary>Returns why the outcome of an earlier member of the job's sequence was deferred, or null if none was.</summary>

@@ -97,7 +97,9 @@ public sealed class OrderedBatchTests : IDisposable
     [InlineData(3, "0 1 2", "Succeeded Leased Succeeded")]
     [InlineData(4, "0 1 2", "Succeeded Leased Leased")]
     [InlineData(4, "1 2 0", "Succeeded Leased Leased")]
-    public void ADeferredAckDefersOnlyTheLaterJobsOfItsSequence(byte version, string order, string expected)
+    [InlineData(4, "0 1 2", "Succeeded Scheduled Blocked", true)]
+    [InlineData(4, "1 0 2", "Succeeded Scheduled Blocked", true)]
+    public void ADeferredAckDefersOnlyTheLaterJobsOfItsSequence(byte version, string order, string expected, bool isLate = false)
     {
         _shard.ClusterVersion = version;
         _shard.Run(CommandType.Settings, Bodies.Settings(new() { Shards = 1 }));
@@ -105,6 +107,7 @@ public sealed class OrderedBatchTests : IDisposable
         _shard.Run(CommandType.PutQuota, QuotaBodies.Put("next*", maxQueues: 1));
         _shard.Enqueue("next-1", new PlainJob());
         Dictionary<int, LeaseToken> tokens = Lease().ToDictionary(token => _ids.IndexOf(token.Job));
+        _shard.Advance(isLate ? 1_000 : 0);
         ModelItem[] acks =
         [
             .. $"{order} 3 4"

@@ -7,7 +7,7 @@ import logging
 import math
 import threading
 import time
-from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from collections.abc import Awaitable, Callable, Coroutine
 from datetime import datetime
 from typing import Any, Protocol
 from urllib.parse import urlencode
@@ -290,10 +290,11 @@ class JobRun:
         if verb != "release" and isinstance(encoded := encode_item(item), bytes):
             outcomes.offer(index, verb, item["token"], encoded)
         # A job that was not part of the call would keep its slot from other groups while it waits.
-        must_wait = verb != "release" or item["token"] in sequence.batch.jobs
-        if must_wait and not await outcomes.wait(index, until_postponed=True):
-            with self._postponed({}):
-                await outcomes.wait(index, until_postponed=False)
+        if verb != "release" or item["token"] in sequence.batch.jobs:
+            with self._lease.held():
+                if not await outcomes.wait(index, until_postponed=True):
+                    self._observer.on_postponed(self, {})
+                    await outcomes.wait(index, until_postponed=False)
         if index in outcomes.results:
             return outcomes.results[index]
         # A released job regains its position whenever its release arrives, so the next job need not wait for the result.
@@ -461,15 +462,10 @@ class JobRun:
                 result = await finish(verb, fields, with_lease_request=False)
             return result
 
-    @contextlib.contextmanager
-    def _postponed(self, result: Json) -> Iterator[None]:
+    def _postponed(self, result: Json) -> contextlib.AbstractContextManager[None]:
         """Keeps the lease meanwhile, without occupying a slot."""
         self._observer.on_postponed(self, result)
-        keeper = self._invoker.loop.create_task(self._lease.hold())
-        try:
-            yield
-        finally:
-            keeper.cancel()
+        return self._lease.held()
 
     async def _fail(self, error: BaseException) -> None:
         job, error = self.job, deciding_error(error)

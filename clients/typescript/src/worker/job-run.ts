@@ -269,14 +269,17 @@ export class JobRun {
       const offer = this.#offerOf(outcome);
       if (index < sequence.size) outcomes.offer(index, offer);
       const turn = outcomes.turn(index);
-      if ((await Promise.race([turn, outcomes.postponed])) === "postponed") await this.#whilePostponed(undefined, () => turn);
+      if ((await this.#keeper.holdDuring(Promise.race([turn, outcomes.postponed]))) === "postponed")
+        await this.#whilePostponed(undefined, () => turn);
       const followsUndone = await turn;
       const hasSucceeded = isSuccess(outcome);
       // If an earlier job runs again, this one must follow it again: an ack would leave A B A.
-      if (followsUndone && hasSucceeded && !outcomes.resultOf(index)) outcome = UNHANDLED;
+      const mustRunAgain = followsUndone && hasSucceeded && !outcomes.resultOf(index);
+      if (mustRunAgain) outcome = UNHANDLED;
       // A released job regains its position whenever its release arrives, so the next job need not wait for the result.
       if (outcome.verb === "release") outcomes.endTurn(index, followsUndone);
       else if (offer && !outcomes.resultOf(index)) await outcomes.sendFrom(index, sequence.size, this.#worker);
+      if (mustRunAgain) await this.#keeper.stop(true);
       if (!this.#keeper.isLost) await this.#report(outcome, false, outcomes.resultOf(index));
       isUndone = followsUndone || (hasSucceeded && !this.#isSuccessConfirmed);
     } finally {
@@ -374,14 +377,11 @@ export class JobRun {
 
   /** Keeps the lease during the action, without occupying a slot. */
   async #whilePostponed<T>(detail: string | undefined, action: () => Promise<T>): Promise<T> {
-    const { postponed, fail } = this.#worker;
-    const ended = new AbortController();
-    this.#keeper.hold(ended.signal).catch(fail);
+    const { postponed } = this.#worker;
     try {
       postponed.add(this.#job, detail);
-      return await action();
+      return await this.#keeper.holdDuring(action());
     } finally {
-      ended.abort();
       postponed.remove(this.#job);
     }
   }

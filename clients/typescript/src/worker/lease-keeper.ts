@@ -81,8 +81,23 @@ export class LeaseKeeper {
     if (this.progress || (withLogs && !this.logs.isEmpty)) await this.#extend();
   }
 
-  /** Extends a stopped keeper's lease until `until` is aborted or the lease is lost. The outcome carries the log lines. */
-  async hold(until: AbortSignal): Promise<void> {
+  /** Extends a stopped keeper's lease while its outcome waits. A wait that ends before the next extension costs only a timer. */
+  async holdDuring<T>(wait: Promise<T>): Promise<T> {
+    let ended: AbortController | undefined;
+    const cancel = after(this.#extendAt - performance.now(), () => {
+      ended = new AbortController();
+      this.#hold(ended.signal).catch(this.#worker.fail);
+    });
+    try {
+      return await wait;
+    } finally {
+      cancel();
+      ended?.abort();
+    }
+  }
+
+  /** The outcome carries the log lines. */
+  async #hold(until: AbortSignal): Promise<void> {
     for (; ; this.#planExtension()) {
       await sleep(this.#extendAt - performance.now(), until);
       if (until.aborted || !(await this.#extend(false))) return;

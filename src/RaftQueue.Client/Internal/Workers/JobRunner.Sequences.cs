@@ -24,6 +24,7 @@ internal sealed partial class JobRunner
         if (await turn.ConfigureAwait(false) && position.Result is null && run.Outcome!.IsSuccess)
         {
             run.Outcome = JobSequence.Unhandled;
+            position.EndTurn(hasSucceeded: false);
             await run.ReportFinalStateAsync(_abortTimeout.Token).ConfigureAwait(false);
         }
 

@@ -1,11 +1,12 @@
 """The outcomes of an ordered batch take effect in the order of its jobs, so its follow-up jobs keep that order."""
 
 import signal
+import time
 
 from ordered_scenarios import calls_of, enqueue_group, ordered
 from proxy import DROP, Once
 from quota_scenarios import full_queue, refusals
-from trial import SHORT_LEASE_MS
+from trial import SHORT_LEASE_MS, milliseconds
 from waiting import expect, until
 
 JOBS = 20
@@ -59,6 +60,20 @@ def ordered_outcomes_keep_their_order_in_a_shutdown(t):
     forward(t, ids, follow_ups)
 
 
+def ordered_outcomes_keep_their_leases_while_they_wait(t):
+    follow_ups = t.new_queue("next", shard=0)
+    ids = enqueue_group(t, *[{"then": [follow_ups]}] * 3, {"then": [follow_ups], "gated": True})
+    worker, proxy = t.observed_worker(concurrency=4, lease_ms=SHORT_LEASE_MS, options=ordered(4))
+    worker.await_event("started", id=ids[-1])
+    proxy.before = lambda exchange: (503, {"code": "overloaded"}) if exchange.acks else None
+    t.open_gate()
+    held_until = time.time() * 1000 + 2 * SHORT_LEASE_MS
+    claim = "the last job's lease is extended"
+    t.await_job(ids[-1], claim, lambda job: "lease" in job and milliseconds(job["lease"]["expiresAt"]) > held_until)
+    proxy.before = lambda exchange: None
+    forward(t, ids, follow_ups)
+
+
 def postpone_second_of_four(t, **options):
     """Returns when the ack of the second job of an ordered batch has waited for a quota through several requests."""
     full, follow_ups, other = full_queue(t), t.new_queue("next", shard=0), t.new_queue("other", shard=0)
@@ -93,5 +108,6 @@ SCENARIOS = [
     ordered_outcomes_survive_failing_requests,
     ordered_outcomes_are_split_in_order,
     ordered_outcomes_keep_their_order_in_a_shutdown,
+    ordered_outcomes_keep_their_leases_while_they_wait,
 ]
 SINCE_VERSION_4 = [postponed_outcome_holds_back_the_later_ones, stopping_releases_the_jobs_after_a_postponed_outcome]

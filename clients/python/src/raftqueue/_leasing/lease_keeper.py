@@ -1,9 +1,10 @@
 """Extends and ends the lease of one job."""
 
 import asyncio
+import contextlib
 import math
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 from datetime import datetime
 from functools import cached_property
 
@@ -98,13 +99,26 @@ class LeaseKeeper:
         self._schedule_extension(time.monotonic())
         return held
 
-    async def hold(self) -> None:
-        """Extends the lease until it is lost. The log lines are left to the outcome, which already contains them."""
-        while True:
-            await asyncio.sleep(self._extend_at - time.monotonic())
-            if not await self.extend(with_logs=False):
-                return
+    @contextlib.contextmanager
+    def held(self) -> Iterator[None]:
+        """Extends the lease while an outcome waits. A wait that ends before the next extension costs only a timer."""
+        loop = asyncio.get_running_loop()
+        pending: asyncio.TimerHandle | asyncio.Task[None]
+
+        def start() -> None:
+            nonlocal pending
+            pending = loop.create_task(self._hold())
+
+        pending = loop.call_later(self._extend_at - time.monotonic(), start)
+        try:
+            yield
+        finally:
+            pending.cancel()
+
+    async def _hold(self) -> None:
+        while await self.extend(with_logs=False):  # The outcome already contains the log lines.
             self._schedule_extension(time.monotonic())
+            await asyncio.sleep(self._extend_at - time.monotonic())
 
     async def store_state(self) -> bool:
         """Returns when the cluster has stored or rejected the current resume state, or False if the lease is lost."""

@@ -127,7 +127,13 @@ internal sealed class FaultRunner(Cluster cluster)
             return;
         }
 
-        Array.ForEach(open.Processes, process => process.WaitForExit());
+        foreach (IManagedProcess process in open.Processes)
+        {
+            // The signal itself ends a process that has only just started.
+            if (process.WaitForExit() is not (0 or 128 + Signals.Terminate) and var code && fault.Fault.Kind == FaultKind.Stop)
+                throw new IOException($"A process exited with code {code} when it was asked to stop; see {process.LogFile}.");
+        }
+
         Array.ForEach(open.Processes, process => process.Start());
         ApplyCuts(); // also after a restart, because a restarted container has no firewall rules
         _restarts.Add(

@@ -18,8 +18,8 @@ internal static class Outages
     /// <summary>A client leaves a silent node after 1.5 s and a probe of 1 s.</summary>
     public const double SilentNodeSeconds = 2.5;
 
-    /// <summary>Fewer interruptions have no meaningful median.</summary>
-    private const int MinSamples = 3;
+    /// <summary>A single interruption may be bad luck. Of two, the shorter counts.</summary>
+    private const int MinSamples = 2;
 
     /// <summary>
     /// Returns a sentence if the median of the interruptions exceeds <see cref="MaxMedianSeconds"/>, or else null.

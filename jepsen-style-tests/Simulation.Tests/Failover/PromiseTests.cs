@@ -89,10 +89,12 @@ public sealed class PromiseTests
     [InlineData("a2+ b3+ a1", true)] // A frozen worker continues with an old fence.
     [InlineData("b1+ a2+", false)]
     [InlineData("a1 b2+ a3+", false)] // The acks were sent backwards.
-    public void AGroupMayRepeatJobsButNotReorderThem(string runs, bool isAllowed)
+    [InlineData("a1 a2+ b3+", true, "bookings")]
+    [InlineData("a1 b2 a3+ b4+", false, "bookings")]
+    public void AGroupMayRepeatJobsButNotReorderThem(string runs, bool isAllowed, string queue = "changes")
     {
-        Enqueue("a", group: "g");
-        Enqueue("b", group: "g");
+        Enqueue("a", queue, group: "g");
+        Enqueue("b", queue, group: "g");
         foreach (string run in runs.Split(' '))
             Succeed(run[..1], fence: run[1] - '0', isAcked: run.EndsWith('+'));
         Expect(isAllowed ? null : "A group's jobs");
@@ -127,6 +129,18 @@ public sealed class PromiseTests
         Emit(name, "a", fence: 1, value: 1);
         Emit("started", "a", fence: 2);
         Emit(name, "a", fence: 2, value);
+        Expect(broken);
+    }
+
+    [Theory]
+    [InlineData(1, null)]
+    [InlineData(0, "A step does not run again")]
+    public void ALaterRunExecutesOnlyNewSteps(int step, string? broken)
+    {
+        Emit("started", "a", fence: 1);
+        Emit("stepped", "a", fence: 1, value: 1);
+        Emit("started", "a", fence: 2);
+        Emit("executed", "a", fence: 2, step);
         Expect(broken);
     }
 
@@ -184,7 +198,7 @@ public sealed class PromiseTests
     [InlineData(FaultKind.Kill, 2, 2, 0.5, false)]
     [InlineData(FaultKind.Kill, 5, 0.5, 0.5, false)]
     [InlineData(FaultKind.Pause, 3, 3, 3, true)]
-    [InlineData(FaultKind.Pause, 4, 4, 3, false)]
+    [InlineData(FaultKind.Pause, 7, 3, 3, false)]
     internal void InterruptionsAreBoundedAndSoIsTheirMedian(
         FaultKind kind,
         double first,
@@ -195,7 +209,7 @@ public sealed class PromiseTests
     {
         foreach ((int index, double seconds) in new[] { first, second, third }.Index())
         {
-            Inject(kind, start: 10 * index, end: (10 * index) + 6, nodes: [1]);
+            Inject(kind, start: 10 * index, end: (10 * index) + 8, nodes: [1]);
             _callers.Calls.Enqueue(new Call("get", 10 * index, (10 * index) + seconds, Jobs: 0));
         }
 

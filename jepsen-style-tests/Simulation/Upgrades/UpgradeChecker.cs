@@ -17,6 +17,8 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
     // Indexed by node id: the latest time at which the node ran the new release, and the release of its latest process.
     private readonly long[] _ranNewAt = [.. Enumerable.Repeat(-1L, SimulatedNetwork.MaxNodes)];
     private readonly byte[] _releases = new byte[SimulatedNetwork.MaxNodes];
+    private readonly Node?[] _processes = new Node?[SimulatedNetwork.MaxNodes];
+    private bool _hasRestarted;
 
     private readonly List<Proposal> _proposals = [];
     private readonly List<LogEntry> _versionEntries = [];
@@ -39,6 +41,8 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
         {
             if (node.Node is not { } process)
                 continue;
+            _hasRestarted |= _processes[node.Id.Value] is { } earlier && earlier != process;
+            _processes[node.Id.Value] = process;
             byte release = Releases.Of(process);
             if (release < _releases[node.Id.Value])
                 Rollbacks++;
@@ -51,6 +55,13 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
     /// <summary>Called when an entry is first seen in any node's log.</summary>
     public void OnNewEntry(LogEntry entry)
     {
+        // A leader that has restarted since the founding does not know the releases of the members that are down.
+        Require.That(
+            entry.Header.ClusterVersion == ClusterVersions.None
+                || entry.Header.ClusterVersion >= Releases.Previous
+                || _hasRestarted,
+            $"P18: shard {entry.Header.Shard} starts at version {entry.Header.ClusterVersion}, although no node has restarted"
+        );
         if (entry.Header.ClusterVersion != ClusterVersions.None)
             _versionEntries.Add(entry);
         if (entry.Header.ClusterVersion == Releases.New)
@@ -66,8 +77,6 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
     {
         if (index == LogIndex.Zero)
             return;
-
-        // A cluster starts at the oldest version if its first leader has not heard from every member since it started.
         Require.That(
             version >= ClusterVersions.Oldest && version <= Releases.Of(node.Node!),
             $"P18: node {node.Id} applied entry {index} of shard {shard} at version {version}, which its release lacks"

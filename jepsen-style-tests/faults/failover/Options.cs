@@ -38,6 +38,8 @@ internal sealed class Options(ParseResult result) : FaultOptions("failover", res
         );
         if (options.Schedule?.Faults.FirstOrDefault(fault => !fault.HitsProcesses) is { } invalid)
             throw new FormatException($"Only the partition suite injects network faults: {invalid}");
+        if (options.Schedule is not null && options.Parsed.GetValue<int?>("--seconds") is not null)
+            throw new FormatException("--seconds and --schedule exclude each other, because a run lasts as long as its faults.");
         options.RequireTargets(Scenario.Workers);
         return options;
     }

@@ -37,18 +37,15 @@ if (result.Summary is { } summary)
 
 foreach ((Guarantee guarantee, _) in result.Checks)
     verdict.Check($"{guarantee.Text}. {guarantee.Finding}", guarantee.Finding is null);
-if (smallest is not null)
-{
-    Console.WriteLine($"logs: {result.Directory}");
-    Console.WriteLine($"to replay: {options.CommandFor(smallest)}");
-}
-else if (options is { Workload: null, Schedule: null, Seconds: >= 60 })
+if (smallest is null && options is { Workload: null, Schedule: null, Seconds: >= 60 })
 {
     // A checker passes trivially if it has nothing to examine. Shorter and explicit scenarios need not exercise every promise.
     foreach ((Guarantee guarantee, int cases) in result.Checks)
         verdict.Check($"The run has no case of this promise: {guarantee.Text}", cases > 0);
 }
 
+if (verdict.Failed > 0)
+    Console.WriteLine($"logs: {result.Directory}\nto replay: {options.CommandFor(smallest ?? results.Keys.Single())}");
 Console.WriteLine($"{verdict.Passed} passed, {verdict.Failed} failed");
 return verdict.Failed == 0 ? 0 : 1;
 
@@ -59,7 +56,7 @@ IReadOnlyList<string> Run(Scenario scenario)
     results[scenario] = outcome;
     if (outcome.Broken is [var broken, ..])
         Console.WriteLine($"broken: {broken.Text}. {broken.Finding}");
-    else
+    else if (first is not null)
         Directory.Delete(outcome.Directory, recursive: true);
     if (first is null)
     {

@@ -72,7 +72,11 @@ internal sealed class ScenarioRun : IDisposable
         );
         await Queues.ConfigureAsync(_operator.Administration);
 
-        var runner = new FaultRunner(_cluster) { Workers = _workers };
+        var runner = new FaultRunner(_cluster)
+        {
+            Workers = _workers,
+            BeforeHealingSoleFault = (fault, _) => Hold(fault, producer),
+        };
         Task<FaultTimeline> faults = Task.Factory.StartNew(
             () => runner.Run(scenario.Schedule),
             CancellationToken.None,
@@ -102,6 +106,16 @@ internal sealed class ScenarioRun : IDisposable
         _operator.Dispose();
         Array.ForEach(_workers, worker => worker.Dispose());
         _cluster.Dispose();
+    }
+
+    /// <summary>
+    /// Keeps a fault of one node in effect while calls wait, so that its end cannot hide a majority that does not serve. Short
+    /// faults end on time, so that some still heal during an election. The checker reports a wait that is too long.
+    /// </summary>
+    private static void Hold(InjectedFault fault, ProducerProcess producer)
+    {
+        if (fault is { Hit.Count: 1, Fault.DurationMs: >= 1_000 })
+            _ = producer.CallsInFlight.Wait(TimeSpan.FromSeconds(ClusterCheckers.MaxWaitSeconds));
     }
 
     /// <summary>Returns the error that ended the activity, or null.</summary>

@@ -46,6 +46,9 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
+reject() { echo "$1" >&2 && exit 2; }
+[[ "$language" =~ ^(dotnet|python|typescript)$ ]] || reject "--language must be dotnet, python or typescript, not '$language'."
+[ "$build" != native ] || [ -z "$release" ] || reject "--native and --release exclude each other."
 
 work="$(mktemp -d)"
 harness=""
@@ -53,7 +56,11 @@ clean_up() {
   local status=$?
   trap '' INT TERM
   [ -z "$harness" ] || { kill -9 -- "-$harness" && wait "$harness"; } 2>/dev/null
-  [ "$status" -eq 1 ] || rm -rf "$work" # the logs of a failed run are kept
+  case "$status" in
+    0 | 2 | 130 | 143) rm -rf "$work" ;;
+    1) ;; # The logs of a failed run are kept.
+    *) printf 'FAILED: the suite itself crashed.\nlogs: %s\n0 passed, 1 failed\n' "$work" ;;
+  esac
 }
 trap clean_up EXIT
 trap 'exit 130' INT

@@ -9,6 +9,9 @@ internal static class ClusterCheckers
     /// <summary>The longest pause of a client between two attempts.</summary>
     private const double MaxBackoffSeconds = 1;
 
+    /// <summary>The longest wait that one fault may cause.</summary>
+    public const double MaxWaitSeconds = Outages.MaxSeconds + MaxBackoffSeconds + Outages.SilentNodeSeconds;
+
     /// <summary>Examines the writes that began while the running nodes were no majority.</summary>
     public static IEnumerable<string?> WritesNeedAMajority(Observations seen) =>
         from call in seen.Callers.Calls
@@ -34,7 +37,8 @@ internal static class ClusterCheckers
             ];
             double available = seen.Faults.AvailableSeconds(impact.WaitStart, impact.WaitEnd);
             double waited = available - (Outages.SilentNodeSeconds * met.Count(fault => fault.Fault.Kind == FaultKind.Pause));
-            if (met is [{ HitLeader: true }] && !impact.LostMajority)
+            // A leader that stops needs no election timeout, and the wait for a frozen one hides the election.
+            if (met is [{ HitLeader: true, Fault.Kind: FaultKind.Kill }] && !impact.LostMajority)
                 ofLeaders.Add(waited);
             yield return waited > (Outages.MaxSeconds + MaxBackoffSeconds) * Math.Max(1, met.Length)
                 ? $"A call waited for {available:0.0} s although a majority was available: {impact.Injected}."

@@ -31,10 +31,12 @@ internal static class HandlerCheckers
         from earlier in seen.Runs
         from later in seen.RunsOf(earlier.Id)
         where later.Fence > earlier.Fence
-        from step in earlier.Values("stepped").Zip(later.Values("stepped")).Index()
-        select step.Item.First != step.Item.Second
-            ? $"Step {step.Index} of {earlier.Name} returned {step.Item.First}, and {step.Item.Second} in a later run."
-            : null;
+        let results = later.Values("stepped")
+        from step in earlier.Values("stepped").Index()
+        select later.Values("executed").Contains(step.Index) ? $"Step {step.Index} of {earlier.Name} was executed again."
+        : step.Index < results.Count && results[step.Index] != step.Item
+            ? $"Step {step.Index} of {earlier.Name} returned {step.Item}, and {results[step.Index]} in a later run."
+        : null;
 
     public static IEnumerable<string?> MessagesArriveOnce(Observations seen) =>
         from run in seen.Runs

@@ -44,6 +44,9 @@ internal sealed class ProducerProcess : IDisposable
         _reader.Start();
     }
 
+    /// <summary>Completes when the calls that are now in flight have ended.</summary>
+    public Task CallsInFlight => Task.WhenAll(_pending.Values.Select(pending => pending.Task));
+
     /// <summary>Returns the ids of the jobs.</summary>
     public async Task<string[]> EnqueueAsync(string queue, string type, Script[] payloads, string? group, int delayMs) =>
         (

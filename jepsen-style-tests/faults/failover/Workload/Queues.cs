@@ -21,6 +21,8 @@ internal static class Queues
 
     public static bool IsLimited(string queue) => queue == Invoices || queue == Activity.NameOf(ActivityKind.Mails);
 
+    public static bool HasOrderedBatches(string queue) => queue == Activity.NameOf(ActivityKind.Changes);
+
     public static bool IsDeduplicated(string queue) => queue == Activity.NameOf(ActivityKind.Exports);
 
     public static async Task ConfigureAsync(RaftQueueAdministrationClient administration)

@@ -40,7 +40,11 @@ async function task(job) {
   if (job.attempt <= script.failures) throw new Error("The attempt fails on purpose.");
   for (let step = 0; step < script.steps; step++) {
     if (step > 0) emit("received", (await job.receive(`receive-${step}`, "paid", { timeoutMs: 3_600_000 })).payload);
-    emit("stepped", await job.step(`step-${step}`, () => fence));
+    const result = await job.step(`step-${step}`, () => {
+      emit("executed", step);
+      return fence;
+    });
+    emit("stepped", result);
   }
   for (let done = 0; done < script.reports; done++) {
     emit("reported", done);

@@ -1,6 +1,7 @@
 """The application of the failover suite on the Python client. README.md describes its command line, calls and events."""
 
 import asyncio
+import functools
 import json
 import os
 import sys
@@ -56,10 +57,15 @@ def handle_task(job):
         raise raftqueue.PermanentError("The payload is invalid on purpose.")
     if job.attempt <= script["failures"]:
         raise RuntimeError("The attempt fails on purpose.")
+
+    def execute(step):
+        emit("executed", step)
+        return job.fence
+
     for step in range(script["steps"]):
         if step > 0:
             emit("received", job.receive(f"receive-{step}", "paid", timeout=3600).payload)
-        emit("stepped", job.step(f"step-{step}", lambda: job.fence))
+        emit("stepped", job.step(f"step-{step}", functools.partial(execute, step)))
     for done in range(script["reports"]):
         emit("reported", done)
         job.set_progress({"fence": job.fence, "done": done})

@@ -32,7 +32,13 @@ internal sealed class TaskHandler : IJobHandler<Script>
         {
             if (step > 0)
                 Emit("received", (await context.ReceiveAsync<int>($"receive-{step}", "paid", TimeSpan.FromHours(1)))!.Payload);
-            Emit("stepped", await context.StepAsync($"step-{step}", () => Task.FromResult(context.Fence)));
+            Emit("stepped", await context.StepAsync($"step-{step}", () => ExecuteAsync(step)));
+        }
+
+        Task<long> ExecuteAsync(int step)
+        {
+            Emit("executed", step);
+            return Task.FromResult(context.Fence);
         }
 
         for (int done = 0; done < job.Reports; done++)

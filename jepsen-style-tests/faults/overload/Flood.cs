@@ -9,7 +9,7 @@ internal static class Flood
     private const int MeasuredSeconds = 8;
     private const int ProbesPerSecond = 5;
 
-    public static void Run(Trial trial, (double Load, int? MinPercent)[] phases)
+    public static void Run(Trial trial, (double Load, int? MinPercent)[] phases, double steadyLoad = 0.3)
     {
         using var callers = new RawCallers(trial, trial.Row.Workload, trial.CreateToken("noisy"));
         using var liveness = new RawCallers(trial, Workload.Reads("/healthz/live")) { IsProbe = true };
@@ -28,13 +28,12 @@ internal static class Flood
         bool hasQuiet = trial.Row.UsesTokens || trial.Row.Workload.JobsPerRequest == 0;
         using OpenLoop probing = liveness.Offer(ProbesPerSecond, maxTries: 1);
         using OpenLoop? producing = hasQuiet ? quiet.Offer(ProbesPerSecond, maxTries: 1) : null;
-        const double SteadyLoad = 0.3;
-        using OpenLoop steady = callers.Offer(SteadyLoad * capacity);
+        using OpenLoop steady = callers.Offer(steadyLoad * capacity);
         foreach ((double load, int? minPercent) in phases)
         {
             double start = Clock.Now + SettlingSeconds;
             double end = start + MeasuredSeconds;
-            using (callers.Offer((load - SteadyLoad) * capacity))
+            using (callers.Offer((load - steadyLoad) * capacity))
                 Clock.Sleep(end + RawCallers.PatienceSeconds - Clock.Now);
             double possible = capacity * MeasuredSeconds;
             Percent("calls started", Started(callers).Count(each => !each.IsRetry) / (load * possible), min: 90);

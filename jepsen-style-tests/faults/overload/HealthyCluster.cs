@@ -87,7 +87,7 @@ internal static class HealthyCluster
         CheckAllConfirmed(trial, "the leader changes", callers.Attempts);
     }
 
-    private static void CheckAllConfirmed(Trial trial, string situation, IReadOnlyCollection<Attempt> attempts)
+    public static void CheckAllConfirmed(Trial trial, string situation, IReadOnlyCollection<Attempt> attempts)
     {
         int failed = attempts.Count(each => each.Outcome != Outcome.Confirmed);
         trial.Report.Check($"{situation}: {failed} of {attempts.Count} enqueues fail", failed == 0 && attempts.Count > 0);

@@ -12,9 +12,12 @@ internal sealed class RawCallers(Trial trial, Workload workload, string? token =
     private const int MaxTries = 3;
     private const int Hosts = 20;
 
+    /// <summary>A cluster that stops responding would otherwise exhaust the callers' file descriptors.</summary>
+    private const int MaxConnections = 17_000;
+
     private readonly ConcurrentStack<RawConnection>[] _idle = [.. trial.Nodes.Select(_ => new ConcurrentStack<RawConnection>())];
 
-    public ConcurrentQueue<Attempt> Attempts { get; } = workload == trial.Row.Workload ? trial.NewLedger() : [];
+    public ConcurrentQueue<Attempt> Attempts { get; } = workload.Request == trial.Row.Workload.Request ? trial.NewLedger() : [];
 
     /// <summary>Whether every request opens a connection, from a host that sends no other load.</summary>
     public bool IsProbe { get; init; }
@@ -61,15 +64,18 @@ internal sealed class RawCallers(Trial trial, Workload workload, string? token =
         Attempts.Enqueue(attempt);
         if (!_idle[node].TryPop(out RawConnection? connection))
         {
+            if (!IsProbe && RawConnection.OpenCount >= MaxConnections)
+                return false;
             IPAddress host = IsProbe ? IPAddress.Loopback : new([127, 0, 1, (byte)(1 + (number % Hosts))]);
             connection = new RawConnection(host, trial.Nodes[node].Address.Port, trial.Trust);
         }
 
-        int status = await connection.ExchangeAsync(workload.Encode(attempt.Name, token), timeoutSeconds);
+        int status = await connection.ExchangeAsync(workload.Encode(attempt.Name, token, trial.NextTarget()), timeoutSeconds);
         attempt.End(
             status switch
             {
                 200 or 201 => Outcome.Confirmed,
+                409 when workload == Workload.Completions => Outcome.Confirmed, // A long flood repeats its jobs.
                 (>= 400 and < 500) or 503 => Outcome.Rejected,
                 _ => Outcome.Unknown,
             }

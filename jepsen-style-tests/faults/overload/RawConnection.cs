@@ -15,9 +15,13 @@ internal sealed class RawConnection(IPAddress source, int port, X509ChainPolicy?
 {
     private const int BindAddressNoPort = 24; // IP_BIND_ADDRESS_NO_PORT of linux/in.h
 
-    private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+    private static int s_openCount;
+
+    private readonly Socket _socket = Open();
     private readonly byte[] _buffer = new byte[4096];
     private Stream? _stream;
+
+    public static int OpenCount => Volatile.Read(ref s_openCount);
 
     public bool IsReusable { get; private set; }
 
@@ -51,6 +55,13 @@ internal sealed class RawConnection(IPAddress source, int port, X509ChainPolicy?
     {
         _stream?.Dispose();
         _socket.Dispose();
+        Interlocked.Decrement(ref s_openCount);
+    }
+
+    private static Socket Open()
+    {
+        Interlocked.Increment(ref s_openCount);
+        return new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
     }
 
     private async Task<bool> TryConnectAsync(CancellationToken timeout)

@@ -3,6 +3,8 @@ namespace RaftQueue.Overload;
 /// <summary>A scenario, the requests that make up its load, and the settings of its cluster.</summary>
 internal sealed record Row(string Name, Workload Workload, Action<Trial> Run, bool UsesTls = false, bool UsesTokens = false)
 {
+    public bool HasSlowDisks { get; private init; }
+
     public static Row[] All(bool isCurve)
     {
         return
@@ -19,10 +21,18 @@ internal sealed record Row(string Name, Workload Workload, Action<Trial> Run, bo
             new("status", Workload.Reads("/v1/cluster"), Floods((2, 25))),
             new("reads", Workload.Reads("/v1/queues/work"), Floods((2, 25))),
             new("sqs", Workload.SqsMessages, Floods((2, 25))),
+            new("large", Workload.LargeJobs(250_000), FloodAboveHalf(minPercent: 40)),
+            new("messages", Workload.Messages, FloodAboveHalf(minPercent: 25)),
+            new("completions", Workload.Completions, FloodAboveHalf(minPercent: 25)),
+            new("empty-leases", Workload.EmptyLeases, FloodAboveHalf(minPercent: 25)),
+            new("slow-syncs", Workload.Jobs(2), SlowSyncs.Run) { HasSlowDisks = true },
+            new("slow-syncs-https", Workload.Jobs(2), SlowSyncs.Run, UsesTls: true) { HasSlowDisks = true },
             new("healthy", Workload.Jobs(1), HealthyCluster.RunBursts),
             new("healthy-https", Workload.Jobs(1), HealthyCluster.RunBursts, UsesTls: true),
             new("idle-workers", Workload.Jobs(1), HealthyCluster.RunIdleWorkers),
         ];
+
+        static Action<Trial> FloodAboveHalf(int minPercent) => trial => Flood.Run(trial, [(3, minPercent)], steadyLoad: 0.5);
 
         Action<Trial> Floods(params (double Load, int? MinPercent)[] targets)
         {

@@ -14,6 +14,11 @@ internal sealed class ThrottledNode(
 {
     private const int PeriodMicroseconds = 25_000;
 
+    /// <summary>Whether <see cref="DelaySyncs"/> has an effect. Must be set before the node starts.</summary>
+    public bool HasSlowDisk { get; init; }
+
+    private string ControlFile => $"{DataDirectory}.slowdisk";
+
     /// <summary>Sets the quota. The high weight makes it a floor too, so that the callers' own load matters little.</summary>
     public void SetCores(double cores)
     {
@@ -30,6 +35,20 @@ internal sealed class ThrottledNode(
         File.WriteAllText($"{group}/cpu.cfs_quota_us", $"{quota}");
     }
 
+    /// <summary>Delays each sync, through slowdisk.c of the gray suite.</summary>
+    public void DelaySyncs(int delayMs)
+    {
+        // The node has mapped the file, so it must not be truncated.
+        using FileStream control = File.OpenWrite(ControlFile);
+        control.Write([.. BitConverter.GetBytes(delayMs), .. new byte[2 * sizeof(int)]]);
+    }
+
+    public override void Start()
+    {
+        DelaySyncs(0);
+        base.Start();
+    }
+
     protected override IReadOnlyList<string> Command()
     {
         const string Certificate = "--Kestrel:Certificates:Default";
@@ -40,6 +59,7 @@ internal sealed class ThrottledNode(
             "-ec",
             "echo $$ >\"$0/cgroup.procs\"; DOTNET_PROCESSOR_COUNT=2 exec \"$@\"",
             group,
+            .. HasSlowDisk ? (string[])["env", $"LD_PRELOAD={scratch}/slowdisk.so", $"SLOWDISK_CONTROL={ControlFile}"] : [],
             .. base.Command(),
             .. Endpoints.Scheme == "https" ? tls : [],
         ];

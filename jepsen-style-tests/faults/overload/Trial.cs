@@ -15,7 +15,9 @@ internal sealed class Trial : IDisposable
     private const string AdminToken = "the-token-of-this-cluster-alone";
 
     private readonly List<ConcurrentQueue<Attempt>> _ledgers = [];
+    private readonly List<string> _targets = [];
     private readonly HttpClient _http;
+    private int _targetCount;
 
     public Trial(Row row, Report report, string scratch, string groupPrefix, int run)
     {
@@ -28,7 +30,13 @@ internal sealed class Trial : IDisposable
         [
             .. ids.Select(id => new NodeEndpoints("127.0.0.1", 8000 + id, 9000 + id) { Scheme = scheme }),
         ];
-        Nodes = [.. ids.Select(id => new ThrottledNode(scratch, folder, $"{groupPrefix}-{id}", id, endpoints, settings))];
+        Nodes =
+        [
+            .. ids.Select(id => new ThrottledNode(scratch, folder, $"{groupPrefix}-{id}", id, endpoints, settings)
+            {
+                HasSlowDisk = row.HasSlowDisks,
+            }),
+        ];
         var trust = new X509ChainPolicy
         {
             TrustMode = X509ChainTrustMode.CustomRootTrust,
@@ -67,7 +75,14 @@ internal sealed class Trial : IDisposable
             node.Start();
         Settle();
         Call($"PUT /v1/queues/{Workload.Queue}", "{}");
+        string jobs = $$"""{"jobs":[{{string.Join(',', Enumerable.Repeat(Row.Workload.Targets.Job, 1000))}}]}""";
+        for (int i = 0; i < Row.Workload.Targets.Batches; i++)
+            _targets.AddRange(Call("POST /v1/queues/targets/jobs", jobs)["jobs"]!.AsArray().Select(job => $"{job!["id"]}"));
     }
+
+    /// <summary>Returns the id of the next of the <see cref="Workload.Targets"/>, or null if there are none.</summary>
+    public string? NextTarget() =>
+        _targets.Count == 0 ? null : _targets[Interlocked.Increment(ref _targetCount) % _targets.Count];
 
     public void SetCores(double cores)
     {
@@ -137,8 +152,15 @@ internal sealed class Trial : IDisposable
         if (batch == 0)
             return;
         Settle();
-        List<string> stored = [.. ListPayloads(batch > 1 ? "&type=first" : "")];
-        HashSet<string> names = [.. stored];
+        // Linux keeps retransmitting the request of a caller that has given up, so jobs can still arrive during the listing.
+        HashSet<string> names = [];
+        long ready = 0;
+        bool isStable = Clock.Until(() =>
+        {
+            ready = CountReady();
+            names = [.. ListPayloads(batch > 1 ? "&type=first" : "")];
+            return ready == CountReady();
+        });
         ILookup<Outcome, string> attempts = _ledgers.SelectMany(each => each).ToLookup(each => each.Outcome, each => each.Name);
         (IEnumerable<string> confirmed, IEnumerable<string> rejected) = (attempts[Outcome.Confirmed], attempts[Outcome.Rejected]);
         Report.Check(
@@ -146,8 +168,9 @@ internal sealed class Trial : IDisposable
             confirmed.Any() && names.IsSupersetOf(confirmed)
         );
         Report.Check($"none of {rejected.Count()} rejected requests has a job", !names.Overlaps(rejected));
-        long ready = (long)Call($"GET /v1/queues/{Workload.Queue}")["counts"]!["ready"]!;
-        Report.Check("no request was applied twice or in part", ready == (long)names.Count * batch);
+        Report.Check("no request was applied twice or in part", isStable && ready == (long)names.Count * batch);
+
+        long CountReady() => (long)Call($"GET /v1/queues/{Workload.Queue}")["counts"]!["ready"]!;
     }
 
     public void Dispose()

@@ -7,7 +7,7 @@
 # ../../README.md lists the rows. Each target applies to the median of N runs, and needs an otherwise idle machine. --curve also
 # measures half the capacity, and the capacity itself.
 #
-# Needs root, the CPU controller of cgroup v1 or v2, iproute2, openssl, node, npm and python3-aiohttp. Ends with
+# Needs root, the CPU controller of cgroup v1 or v2, gcc, iproute2, openssl, node, npm and python3-aiohttp. Ends with
 # "N passed, N failed".
 case "${1:-}" in -h | --help) sed -n '2,/^case /s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 cd "$(dirname "$0")/../../.." || exit 1
@@ -31,6 +31,8 @@ for project in "$suite" "$clients/dotnet"; do
 done
 tests/scripts/typescript-client.sh "$scratch/typescript" >"$log" 2>&1 || abort "the TypeScript client builds" "$log"
 cp "$clients"/typescript/*.mjs "$scratch/typescript"
+gcc -shared -fPIC -O2 -o "$scratch/slowdisk.so" "$suite/../gray/slowdisk.c" -ldl >"$log" 2>&1 ||
+  abort "slowdisk.c compiles" "$log"
 publish "$scratch/bin"
 
 # A system's policy may select a key exchange that costs three times as much as the default.

@@ -65,13 +65,14 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
     [Fact, Suite("overload", Tier.All)]
     public void Overload() =>
         Script(
-            "jepsen-style-tests/faults/overload/run.sh --runs 3 stall-https single batches",
-            needs: $"{Network} {Clients} openssl"
+            "jepsen-style-tests/faults/overload/run.sh --runs 3 "
+                + "stall stall-https single batches teams healthy messages slow-syncs",
+            needs: $"{Network} {Clients} gcc openssl"
         );
 
     [Fact, Suite("overload-long", Tier.Soak)]
     public void OverloadLong() =>
-        Script("jepsen-style-tests/faults/overload/run.sh --runs 3", needs: $"{Network} {Clients} openssl");
+        Script("jepsen-style-tests/faults/overload/run.sh --runs 3", needs: $"{Network} {Clients} gcc openssl");
 
     [Fact, Suite("power-loss", Tier.All)]
     public void PowerLoss() => Script("jepsen-style-tests/faults/power-loss/run.sh --short", needs: Disks);

@@ -37,8 +37,8 @@ public interface IFaktoryConnection
     /// </summary>
     bool MayBeginWork();
 
-    /// <summary>Waits for the turn of a command that enqueues jobs. Returns false if the server is overloaded.</summary>
-    ValueTask<bool> TryAdmitPushAsync(int lineBytes);
+    /// <summary>Waits for the turn of a known command. Returns false if the server is overloaded.</summary>
+    ValueTask<bool> TryAdmitAsync(string verb, int lineBytes, bool isFinishing);
 
     /// <summary>
     /// Waits until the client accepts a part of a response, which counts against the server's memory until <see cref="End"/>.

@@ -81,9 +81,11 @@ public sealed class Node : IAsyncDisposable
 
     public bool IsReady => Problem == NodeProblem.None;
 
+    /// <summary>How long a write to the log has recently taken, including its sync.</summary>
+    public long SyncMs => _shared.Wal.WriteTimes.MinMs;
+
     /// <summary>How long a commit has recently taken without queueing, in the slowest shard.</summary>
-    public long CommitMs =>
-        Math.Max(_shared.Wal.WriteTimes.MinMs, _parts.Applies.Max(static shard => shard.Replica.Raft.CommitTimes.MinMs));
+    public long CommitMs => Math.Max(SyncMs, _parts.Applies.Max(static shard => shard.Replica.Raft.CommitTimes.MinMs));
 
     /// <summary>Whether the applied state has unfinished background work, or a timer that is due by the wall clock.</summary>
     public bool HasDueWork =>

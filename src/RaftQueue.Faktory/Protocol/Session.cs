@@ -117,8 +117,8 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
                         ? "too many large commands are in progress; retry later"
                         : $"the line is too long; the limit is {maxBytes} bytes"
                 );
-            if (verb is "PUSH" or "PUSHB" && !await client.TryAdmitPushAsync(_lines.Line.Length))
-                throw new FaktoryException("this node is overloaded, and nothing was pushed; retry later");
+            if (!await client.TryAdmitAsync(verb, _lines.Line.Length, isFinishing: !command.IsNewWork))
+                throw new FaktoryException("this node is overloaded, and nothing was applied; retry later");
             ReadOnlyMemory<byte> arguments = _lines.Line.AsMemory(Math.Min(verb.Length + 1, _lines.Line.Length));
             return await RunAsync(verb, command, new CommandContext(frontEnd, _caller, _worker, arguments, client.Closed));
         }

@@ -16,7 +16,7 @@ namespace RaftQueue.Server.Endpoints;
 internal static class LeaseEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
-        routes.MapPost("/v1/leases", server.Handle(AccessPolicy.Work, WorkLane.NewWork, LeaseAsync, isNeverShed: true));
+        routes.MapPost("/v1/leases", server.Handle(AccessPolicy.Work, WorkLane.NewWork, LeaseAsync));
 
     private static async Task<Problem?> LeaseAsync(RequestContext context)
     {
@@ -27,6 +27,8 @@ internal static class LeaseEndpoints
         using var request = new LeaseRequest(context.Server.Limits, context.Scratch, context.Server.Shards, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
+        if (!await context.TryEnterAsync(request.Finish is null or [] ? RequestClass.Lease : RequestClass.Outcomes))
+            return NodeAdmission.Rejection;
         if (
             request.UsesOrderedBatches
             && await ClusterVersionCheck.RequireAsync(context, VersionGates.OrderedBatchesVersion, "orderedBatchTypes")

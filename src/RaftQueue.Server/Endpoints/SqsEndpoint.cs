@@ -86,12 +86,9 @@ internal static class SqsEndpoint
     }
 
     internal static RequestClass Classify(string? target, ReadOnlySpan<byte> form) =>
-        SqsFrontEnd.ActionOf(target, form) switch
-        {
-            (_, IsFinishing: true) => new(WorkLane.Finishing, Route: null),
-            ("ReceiveMessage", _) => new(WorkLane.NewWork, Route: null),
-            var action => new(WorkLane.NewWork, $"SQS {action?.Name ?? "forms"}"),
-        };
+        SqsFrontEnd.ActionOf(target, form) is var (name, isFinishing)
+            ? new(isFinishing ? WorkLane.Finishing : WorkLane.NewWork, $"SQS {name}")
+            : new(WorkLane.NewWork, "SQS forms");
 
     private static async ValueTask<RequestClass> ClassifyAsync(RequestContext context)
     {

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Routing;
@@ -67,6 +68,9 @@ public sealed class RaftQueueHost : IAsyncDisposable
     /// <summary>All mapped routes, exposed for tests.</summary>
     internal IEnumerable<RouteEndpoint> Routes =>
         _app.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>();
+
+    /// <summary>What accepts the connections, exposed for tests.</summary>
+    internal IConnectionListenerFactory Transport => _app.Services.GetRequiredService<IConnectionListenerFactory>();
 
     /// <summary>The source of all loggers, exposed so that tests can record the log.</summary>
     internal ILoggerFactory Logging => _app.Services.GetRequiredService<ILoggerFactory>();

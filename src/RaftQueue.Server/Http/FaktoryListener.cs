@@ -111,8 +111,12 @@ internal sealed class FaktoryListener : IDisposable
         public bool MayBeginWork() => _tracked is null || server.MayBeginWork(_tracked);
 
         // A producer may pipeline its pushes and close its sending side without waiting for the responses.
-        public ValueTask<bool> TryAdmitPushAsync(int lineBytes) =>
-            _admission?.TryEnterAsync("Faktory PUSH", lineBytes, skipsIfLeft: false) ?? ValueTask.FromResult(true);
+        public ValueTask<bool> TryAdmitAsync(string verb, int lineBytes, bool isFinishing) =>
+            _admission?.TryEnterAsync(
+                new(isFinishing ? WorkLane.Finishing : WorkLane.NewWork, $"Faktory {verb}"),
+                lineBytes,
+                skipsIfLeft: false
+            ) ?? ValueTask.FromResult(true);
 
         public ValueTask<IDisposable?> ReserveBufferAsync(int bytes, bool isFinishing) =>
             server.Limiter.AcquireAsync(

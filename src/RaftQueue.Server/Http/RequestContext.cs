@@ -52,6 +52,10 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     public static bool HasBody(HttpContext http) =>
         http.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody ?? http.Request.ContentLength is > 0;
 
+    /// <inheritdoc cref="RequestAdmission.TryEnterAsync"/>
+    public ValueTask<bool> TryEnterAsync(RequestClass request) =>
+        Admission?.TryEnterAsync(request, http.Request.ContentLength ?? 0) ?? new(true);
+
     /// <summary>Same as <see cref="ReceiveBodyAsync"/>, but also rejects any query parameters.</summary>
     public ValueTask<Problem?> ReceiveAsync(bool allowMessagePack = false) =>
         RejectQuery() is { } unknown ? ValueTask.FromResult<Problem?>(unknown) : ReceiveBodyAsync(allowMessagePack);

@@ -37,25 +37,12 @@ internal static class RequestHandler
     /// Creates an endpoint whose handler either responds and returns null, or returns the problem to respond with. If an
     /// <see cref="AdminToken"/> is configured, the handler runs only for callers that <paramref name="policy"/> admits.
     /// </summary>
-    /// <param name="isNeverShed">Exempts the endpoint from load shedding, which never applies to finishing work either.</param>
     public static RequestDelegate Handle(
         this ServerContext server,
         AccessPolicy policy,
         WorkLane lane,
-        Func<RequestContext, Task<Problem?>> handler,
-        bool isNeverShed = false
-    )
-    {
-        return server.Handle(
-            ClientProtocol.Api,
-            policy,
-            context => new(new RequestClass(lane, RouteOf(context.Http.Request))),
-            handler
-        );
-
-        string? RouteOf(HttpRequest request) =>
-            isNeverShed || lane == WorkLane.Finishing ? null : NodeAdmission.RouteOf(request.Method, request.Path.Value);
-    }
+        Func<RequestContext, Task<Problem?>> handler
+    ) => server.Handle(ClientProtocol.Api, policy, context => new(RequestClass.Of(context.Http, lane)), handler);
 
     /// <summary>
     /// Creates an endpoint for clients of the given protocol. <paramref name="classify"/> decides how each request is admitted,
@@ -114,8 +101,7 @@ internal static class RequestHandler
     public static void UseForUnmatchedRoutes(IApplicationBuilder app, ServerContext server) =>
         app.Use(next =>
         {
-            // Each unknown path would otherwise get its own admission queue.
-            RequestDelegate unknown = server.Handle(AccessPolicy.AnyToken, WorkLane.Status, DescribeAsync, isNeverShed: true);
+            RequestDelegate unknown = server.Handle(AccessPolicy.AnyToken, WorkLane.Status, DescribeAsync);
             return http => http.GetEndpoint() is RouteEndpoint ? next(http) : unknown(http);
 
             async Task<Problem?> DescribeAsync(RequestContext context)
@@ -211,11 +197,7 @@ internal static class RequestHandler
             return connection.IsOverShare ? ConnectionShareUsed : ConnectionLimitReached;
         }
 
-        if (
-            requestClass.Route is { } route
-            && context.Admission is { } admission
-            && !await admission.TryEnterAsync(route, request.ContentLength ?? 0, isStatus: lane == WorkLane.Status)
-        )
+        if (requestClass != RequestClass.Lease && !await context.TryEnterAsync(requestClass))
             return NodeAdmission.Rejection;
         // The role is checked after admission, because confirming a token can cost a round trip to the leader.
         if (!await server.Services.Access.TryAdmitAsync(context.Caller, PolicyOf(request, policy)))
@@ -225,7 +207,7 @@ internal static class RequestHandler
             context.Caller,
             context.Http,
             lane,
-            mayHaveOutcomes: requestClass.Route is null
+            mayHaveOutcomes: requestClass.IsExempt || requestClass == RequestClass.Lease
         );
         context.Admission?.ExcludeDelay(server.Admission.NowMs - startMs); // slow uploads may hold the memory
         if (permit is null)

@@ -72,6 +72,61 @@ public sealed class AdmissionQueueTests
         Assert.DoesNotContain(_route.Calls, call => call.IsRejected);
     }
 
+    /// <summary>The node's own syncs are fast, or their times are not known yet.</summary>
+    [Theory]
+    [InlineData(800)]
+    [InlineData(3_000)]
+    public void ADisksHiccupsAreNoOverload(int latencyMs)
+    {
+        var route = new SimulatedRoute { MsPerCost = 0 };
+        for (int hiccup = 0; hiccup < 4; hiccup++)
+        {
+            route.Run(4_000, (16, "", 17));
+            route.LatencyMs = latencyMs;
+            route.Run(10_000, (16, "", 17));
+            route.LatencyMs = 0;
+        }
+
+        Assert.DoesNotContain(route.Calls, call => call.IsRejected || call.Ticket!.Turn is not null);
+    }
+
+    [Fact]
+    public void SlowDisksAreNoOverloadWhileOtherWorkUsesTheCpu()
+    {
+        var route = new SimulatedRoute
+        {
+            MsPerCost = 0,
+            FixedCpuShortage = true,
+            SyncMs = 400,
+            LatencyMs = 800,
+        };
+        route.Run(10_000, HalfLoad);
+        Assert.DoesNotContain(route.Calls, call => call.IsRejected);
+    }
+
+    [Fact]
+    public void AnIdleFollowerLimitsAFloodThatKeepsItsLeaderBusy()
+    {
+        var route = new SimulatedRoute { FixedCpuShortage = false };
+        route.Run(60_000, (3, "", 1));
+        Assert.InRange(route.QueueingMs, 1, 250);
+    }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1_000, false)]
+    public void AProtectedRouteIsShedOnlyForItsOwnLoad(int otherCostPer100Ms, bool isShed)
+    {
+        var route = new SimulatedRoute(isProtected: true);
+        for (int i = 0; i < 100; i++)
+        {
+            route.AddOfferedCost(otherCostPer100Ms);
+            route.Run(100, Flood);
+        }
+
+        Assert.Equal(isShed, route.Calls.Exists(call => call.IsRejected));
+    }
+
     [Theory]
     [InlineData(150)]
     [InlineData(300)]
@@ -102,8 +157,23 @@ public sealed class AdmissionQueueTests
     }
 
     [Fact]
+    public void AFloodOfLargeRequestsIsLimitedBeforeSecondsOfWorkAreInFlight()
+    {
+        var route = new SimulatedRoute { MsPerCost = 1 };
+        int cost = route.Queue.CostOf(250_000);
+        Assert.True(route.Queue.CostOf(1_000_000) > 2 * cost);
+        route.Run(2_000, (250, "", cost));
+        for (int i = 0; i < 50; i++)
+        {
+            route.Run(100, (20, "", cost));
+            Assert.InRange(route.QueueingMs, 0, 2_000);
+        }
+    }
+
+    [Fact]
     public void StuckRequestsDoNotBlockTheOthersForever()
     {
+        _route.FixedCpuShortage = true;
         _route.Stall(1_000);
         _route.Send();
         _route.Run(1_100);

@@ -12,13 +12,18 @@ public sealed class DepartedCallerTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task AnEnqueueIsSkipped(bool isEstablished)
+    public async Task AnEnqueueThatHasNotWaitedIsServed(bool isEstablished)
     {
+        const int Jobs = 30;
         await node.Http.PostAsync($"/v1/queues/{_queue}/jobs", "{}");
-        long before = node.Host.Server.Admission.AbandonedCount;
-        await SendAndLeaveAsync($"/v1/queues/{_queue}/jobs", "{}", isEstablished);
-        await Eventually.TrueAsync(() => node.Host.Server.Admission.AbandonedCount > before);
-        Assert.Equal(1, await CountAsync("ready"));
+        // A machine that stalls makes a request wait, and the node then counts that request as abandoned.
+        long abandoned = node.Host.Server.Admission.AbandonedCount;
+        for (int i = 0; i < Jobs; i++)
+            await SendAndLeaveAsync($"/v1/queues/{_queue}/jobs", "{}", isEstablished);
+        await Eventually.TrueAsync(async () => await CountAsync("ready") + Skipped() == 1 + Jobs);
+        Assert.NotEqual(Jobs, Skipped());
+
+        long Skipped() => node.Host.Server.Admission.AbandonedCount - abandoned;
     }
 
     [Theory]
@@ -72,7 +77,7 @@ public sealed class DepartedCallerTests(TestNode node) : IClassFixture<TestNode>
 
         // Linux then sends the last bytes and the end of the connection in one segment.
         socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpCork, BitConverter.GetBytes(1));
-        string headers = $"Content-Type: application/json\r\nIdempotency-Key: {_queue}\r\nContent-Length: {body.Length}";
+        string headers = $"Content-Type: application/json\r\nIdempotency-Key: {Guid.NewGuid()}\r\nContent-Length: {body.Length}";
         socket.Send(Encoding.ASCII.GetBytes($"POST {path} HTTP/1.1\r\nHost: localhost\r\n{headers}\r\n\r\n{body}"));
         socket.Shutdown(SocketShutdown.Send);
     }

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftQueue.Server.Hosting;
+using RaftQueue.Server.Http;
 using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Overload;
@@ -13,12 +14,13 @@ public sealed class ListenerTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("HTTP/1.1\r\ncontent-length: 2\r\n\r\n{}", true)]
     [InlineData("HTTP/1.1\r\nConnection: close\r\n\r\n", false)]
     [InlineData("HTTP/1.0\r\n\r\n", false)]
-    [InlineData("HTTP/1.1\r\nContent-Length: 2\r\n\r\n{", null)]
+    [InlineData("HTTP/1.1\r\nContent-Length: 2\r\n\r\n{", true)]
+    [InlineData("HTTP/1.1\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\n", null)]
     [InlineData("HTTP/1.1\r\nContent-Length: 2\r\nContent-Length: 2\r\n\r\n{}", null)]
     [InlineData("HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n", null)]
     [InlineData("HTTP/1.1\r\n\r\nGET / HTTP/1.1\r\n\r\n", null)]
     [InlineData("HTTP/1.1\r\nHost: a\r\n", null)]
-    public void OnlyOneCompleteRequestIsRejectedEarly(string rest, bool? isKeepAlive)
+    public void OnlyOneRequestOfAKnownLengthIsRejectedEarly(string rest, bool? isKeepAlive)
     {
         byte[] bytes = Encoding.ASCII.GetBytes($"POST /v1/queues/q/jobs?waitMs=0 {rest}");
         Assert.Equal(isKeepAlive, PeekedRequest.TryParse(bytes, out PeekedRequest request) ? request.IsKeepAlive : null);
@@ -26,9 +28,7 @@ public sealed class ListenerTests(TestNode node) : IClassFixture<TestNode>
             Assert.Equal("POST /v1/queues/*/jobs", NodeAdmission.RouteOf(request.Method, request.Path));
     }
 
-    /// <summary>
-    /// A parameter in the name would create an admission queue for each of its values. Finishing work has no queue.
-    /// </summary>
+    /// <summary>The listener cannot name a route whose name contains a parameter, and so cannot reject it early.</summary>
     [Fact]
     public void NoRouteNameContainsAParameter() =>
         Assert.Equal(
@@ -84,7 +84,7 @@ public sealed class ListenerTests(TestNode node) : IClassFixture<TestNode>
     {
         var clock = new ManualClock();
         using var server = new ServerContext(node.Host.Node, node.Host.Server.Options, clock, NullLogger.Instance, new(0, clock));
-        server.Admission.QueueOf("GET /v1/queues/*", isStatus: false);
+        server.Admission.QueueOf(new(WorkLane.NewWork, "GET /v1/queues/*"));
         using Socket listener = WebHosting.CreateListenSocket(new IPEndPoint(IPAddress.Loopback, 0));
         listener.Listen();
         using var flood = new FloodBacklog(listener, NullLogger.Instance);
@@ -137,6 +137,24 @@ public sealed class ListenerTests(TestNode node) : IClassFixture<TestNode>
         await using var listener = new SheddingListener(failing, new(new(), NullLogger.Instance), gate, flood, node.Host.Server);
         await using ConnectionContext? served = await listener.AcceptAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(30));
         Assert.Equal(((IPEndPoint)client.Client.LocalEndPoint!).Port, ((IPEndPoint)served!.RemoteEndPoint!).Port);
+    }
+
+    [Theory]
+    [InlineData("false", "SheddingTransport")]
+    [InlineData("true", "SocketTransportFactory")]
+    public async Task ASettingSelectsKestrelsListener(string setting, string transport)
+    {
+        var other = new TestNode(new() { ["RaftQueue:UseKestrelListener"] = setting });
+        await other.InitializeAsync();
+        try
+        {
+            Assert.Equal(transport, other.Host.Transport.GetType().Name);
+            Assert.Equal(201, (int)(await other.Http.PostAsync("/v1/queues/q/jobs", "{}")).Status);
+        }
+        finally
+        {
+            await other.DisposeAsync();
+        }
     }
 
     [Fact]

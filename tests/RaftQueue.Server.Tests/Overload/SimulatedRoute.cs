@@ -8,8 +8,10 @@ internal sealed class SimulatedRoute : ILoadSignals
     private readonly List<Call> _waiting = [];
     private readonly Queue<Call> _inFlight = [];
     private long _busyUntilMs;
+    private long _offeredCost;
+    private double _cpuShare;
 
-    public SimulatedRoute() => Queue = new AdmissionQueue(this);
+    public SimulatedRoute(bool isProtected = false) => Queue = new AdmissionQueue(this, isProtected: isProtected);
 
     public AdmissionQueue Queue { get; }
 
@@ -19,7 +21,14 @@ internal sealed class SimulatedRoute : ILoadSignals
 
     public long CommitMs { get; set; } = 1;
 
+    public long SyncMs { get; init; } = 1;
+
     public bool IsReady => true;
+
+    public bool IsShortOfCpu => FixedCpuShortage ?? _cpuShare > 0.9;
+
+    /// <summary>Makes the CPU's state independent of the route's work, which may run on the leader.</summary>
+    public bool? FixedCpuShortage { get; set; }
 
     public long MsPerCost { get; init; } = 4;
 
@@ -32,6 +41,8 @@ internal sealed class SimulatedRoute : ILoadSignals
     public long QueueingMs => Math.Max(0, _busyUntilMs - NowMs);
 
     public void Stall(long ms) => _busyUntilMs = Math.Max(_busyUntilMs, NowMs) + ms;
+
+    public long AddOfferedCost(int cost) => _offeredCost += cost;
 
     public void Send(string token = "", int cost = 1)
     {
@@ -50,6 +61,7 @@ internal sealed class SimulatedRoute : ILoadSignals
                 Send(token, cost);
             while (_inFlight.TryPeek(out Call? call) && call.EndsAtMs <= NowMs)
                 Queue.Leave(_inFlight.Dequeue().Ticket!);
+            _cpuShare += ((QueueingMs > 0 ? 1 : 0) - _cpuShare) / 100;
             if (NowMs % 1_000 == 0)
                 Queue.Sweep();
             _waiting.RemoveAll(TryStart);

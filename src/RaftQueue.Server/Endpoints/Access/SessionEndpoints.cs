@@ -31,7 +31,7 @@ internal static class SessionEndpoints
                 {
                     IsAudited = true,
                 },
-                static _ => ValueTask.FromResult(new RequestClass(WorkLane.Status, Route: null)),
+                static context => ValueTask.FromResult(RequestClass.Of(context.Http, WorkLane.Status)),
                 SignInAsync
             )
         );

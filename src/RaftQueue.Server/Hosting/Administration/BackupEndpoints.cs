@@ -34,10 +34,7 @@ internal static class BackupEndpoints
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
         routes.MapPost("/v1/cluster/checkpoint", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, CheckpointAsync));
-        routes.MapGetAndHead(
-            "/v1/cluster/backup",
-            server.Handle(AccessPolicy.Backup, WorkLane.Status, BackUpAsync, isNeverShed: true)
-        );
+        routes.MapGetAndHead("/v1/cluster/backup", server.Handle(AccessPolicy.Backup, WorkLane.Status, BackUpAsync));
     }
 
     private static async Task<Problem?> CheckpointAsync(RequestContext context)

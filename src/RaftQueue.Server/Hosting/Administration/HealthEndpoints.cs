@@ -19,7 +19,7 @@ internal static class HealthEndpoints
         routes.MapGetAndHead("/healthz/ready", Handle(GetReadinessAsync));
 
         RequestDelegate Handle(Func<RequestContext, Task<Problem?>> handler) =>
-            server.Handle(AccessPolicy.Public, WorkLane.Status, handler, isNeverShed: true);
+            server.Handle(AccessPolicy.Public, WorkLane.Status, handler);
     }
 
     private static Task<Problem?> GetLivenessAsync(RequestContext context) =>

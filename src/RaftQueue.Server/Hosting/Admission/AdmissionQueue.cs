@@ -7,17 +7,17 @@ namespace RaftQueue.Server.Hosting;
 /// docs/decisions/0048-overload.md.
 /// </summary>
 /// <param name="isStatus">Whether the node serves the route by itself, so that a request in flight occupies a thread.</param>
-internal sealed class AdmissionQueue(ILoadSignals signals, bool isStatus = false)
+/// <param name="isProtected">Whether the route is never shed because of another route.</param>
+internal sealed class AdmissionQueue(ILoadSignals signals, bool isStatus = false, bool isProtected = false)
 {
     private const long MaxBacklogMs = 300;
     private const int MinBacklogRequests = 4;
     private const long GraceMs = 1_000;
     private const long ReliefMs = 2_000;
     private const long MaxWaitMs = 10_000;
-    private const int MaxRejectionCredit = 1_000;
 
     private readonly Lock _gate = new();
-    private readonly ConcurrencyLimit _limit = new(signals, signals.NowMs, waitsForCommits: !isStatus);
+    private readonly ConcurrencyLimit _limit = new(signals, signals.NowMs, waitsForCommits: !isStatus, isProtected);
     private readonly Dictionary<string, Share> _shares = new(StringComparer.Ordinal);
     private readonly List<Share> _backlogged = [];
     private int _activeShares;
@@ -31,7 +31,10 @@ internal sealed class AdmissionQueue(ILoadSignals signals, bool isStatus = false
     public int CostOf(long bodyBytes) =>
         isStatus ? 32
         : bodyBytes == 0 ? 4
-        : (int)Math.Min(1 + (bodyBytes / 256), 64);
+        : CostOfWrite(bodyBytes);
+
+    /// <summary>Above 16 KiB, a body mostly consists of payloads, whose bytes cost less.</summary>
+    public static int CostOfWrite(long bytes) => (int)Math.Min(1 + Math.Min(bytes / 256, 63) + (bytes / 4096), ushort.MaxValue);
 
     /// <summary>Returns the request's ticket, which must be passed to <see cref="Leave"/>, or null if it is rejected.</summary>
     /// <param name="ageMs">How long ago the request reached this machine.</param>
@@ -41,6 +44,7 @@ internal sealed class AdmissionQueue(ILoadSignals signals, bool isStatus = false
         {
             long nowMs = signals.NowMs;
             _limit.RecordArrival(ageMs);
+            _limit.RecordOffer(cost);
             if (!_shares.TryGetValue(shareName, out Share? share))
                 _shares[shareName] = share = new Share();
             if (isNewConnection)
@@ -83,20 +87,7 @@ internal sealed class AdmissionQueue(ILoadSignals signals, bool isStatus = false
             }
 
             share.CongestedUntilMs = nowMs + ReliefMs;
-            return true;
-        }
-    }
-
-    /// <summary>
-    /// Charges a rejection to its token, and returns whether these still cost little beside its completed work.
-    /// </summary>
-    public bool TryAffordRejection(string shareName)
-    {
-        lock (_gate)
-        {
-            if (!_shares.TryGetValue(shareName, out Share? share) || share.RejectionCredit == 0)
-                return false;
-            share.RejectionCredit--;
+            _limit.RecordOffer(cost);
             return true;
         }
     }
@@ -115,7 +106,6 @@ internal sealed class AdmissionQueue(ILoadSignals signals, bool isStatus = false
             Share share = ticket.Share;
             if ((share.CostInFlight -= ticket.Cost) == 0)
                 _activeShares--;
-            share.RejectionCredit = Math.Min(share.RejectionCredit + ticket.Cost, MaxRejectionCredit);
             _limit.End(ticket.Cost, nowMs - ticket.SinceMs, nowMs);
             Advance(nowMs);
         }
@@ -246,7 +236,5 @@ internal sealed class AdmissionQueue(ILoadSignals signals, bool isStatus = false
         public bool IsShedding { get; set; }
 
         public long CongestedUntilMs { get; set; }
-
-        public int RejectionCredit { get; set; }
     }
 }

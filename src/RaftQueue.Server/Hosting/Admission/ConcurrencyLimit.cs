@@ -1,25 +1,33 @@
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>
-/// Decides how much work of one route may be in flight. There is no limit until requests are slow. The limit is then the amount
-/// that completes within a target delay (Little's law). Work is measured by <see cref="AdmissionQueue.CostOf"/>. Not thread-safe.
+/// Decides how much work of one route may be in flight. There is no limit until requests are slow for lack of CPU time, or
+/// stay slow. The limit is then the amount that completes within a target delay (Little's law). Work is measured by
+/// <see cref="AdmissionQueue.CostOf"/>. Not thread-safe.
 /// </summary>
-internal sealed class ConcurrencyLimit(ILoadSignals signals, long createdAtMs, bool waitsForCommits)
+internal sealed class ConcurrencyLimit(ILoadSignals signals, long createdAtMs, bool waitsForCommits, bool isProtected)
 {
     /// <summary>The lowest limit, which keeps small requests from being crowded out by the work of rejecting others.</summary>
     private const int MinCost = 32;
 
+    /// <summary>Large requests pile up seconds of work before a slow one ends, so this much can start a limit too.</summary>
+    private const int SurgeCost = 1_000;
+
     private const long SlowMs = 500;
     private const long MinTargetMs = 100;
     private const long CommitsPerTarget = 3;
-    private const long CommitWindowMs = 1_500;
     private const long CalmMs = 1_000;
 
-    private Interval _interval = new() { StartMs = createdAtMs, EarlierRequests = signals.RequestCount };
+    /// <summary>How long a node with spare CPU time attributes slow requests to its own or another node's disk.</summary>
+    private const long MaxHiccupMs = 15_000;
+
+    private Interval _interval = new(signals, createdAtMs);
+    private long? _slowSinceMs;
+    private long _offeredCost; // halved after each interval, like what all routes were offered beyond the next value
+    private long _earlierCost = signals.AddOfferedCost(0);
     private long _changedAtMs = createdAtMs;
     private long _contendedAtMs;
     private double _unloadedMs;
-    private (long Ms, long AtMs) _fastestCommit;
 
     public double Limit { get; private set; } = double.PositiveInfinity;
 
@@ -32,8 +40,17 @@ internal sealed class ConcurrencyLimit(ILoadSignals signals, long createdAtMs, b
 
     public long CostInFlight { get; private set; }
 
+    /// <summary>A protected route is not limited while the other routes bring most of the work.</summary>
+    private bool IsResponsible => !isProtected || 3 * _offeredCost >= signals.AddOfferedCost(0) - _earlierCost;
+
     /// <summary>Records how long a request was in the kernel's and the thread pool's queues before the node saw it.</summary>
     public void RecordArrival(long ageMs) => _interval.AgesMs += ageMs;
+
+    public void RecordOffer(int cost)
+    {
+        _offeredCost += cost;
+        signals.AddOfferedCost(cost);
+    }
 
     public void Begin(int cost, long nowMs) => Change(cost, nowMs);
 
@@ -48,7 +65,11 @@ internal sealed class ConcurrencyLimit(ILoadSignals signals, long createdAtMs, b
     /// <summary>Adjusts the limit if an interval has ended.</summary>
     public void Update(long nowMs, bool hasWaiters)
     {
-        if (hasWaiters)
+        if (IsLimited && !MayLimit(nowMs))
+            Limit = double.PositiveInfinity;
+        else if (!IsLimited && CostInFlight > Math.Max(SurgeCost, SlowMs * Throughput) && IsResponsible && signals.IsShortOfCpu)
+            (Limit, _contendedAtMs) = (CostInFlight + MinCost, nowMs);
+        if (hasWaiters && IsResponsible)
             _contendedAtMs = nowMs;
         long elapsedMs = nowMs - _interval.StartMs;
         if (elapsedMs < TargetMs || (_interval.Completed == 0 && elapsedMs < TargetMs + CalmMs))
@@ -57,11 +78,16 @@ internal sealed class ConcurrencyLimit(ILoadSignals signals, long createdAtMs, b
         if (_interval.Completed > 0)
             Adjust(nowMs, elapsedMs);
         else // Requests that are stuck, such as slow uploads, must not block the others forever.
-            Limit += Math.Max(Limit, CostInFlight - Limit + 1);
+            Limit = Math.Max(Limit, CostInFlight + MinCost);
         if (nowMs - _contendedAtMs >= CalmMs)
             (Limit, _unloadedMs) = (double.PositiveInfinity, 0);
-        _interval = new() { StartMs = nowMs, EarlierRequests = signals.RequestCount };
+        if (!IsLimited && CostInFlight + _interval.Completed == 0)
+            _slowSinceMs = null;
+        _interval = new(signals, nowMs);
+        (_offeredCost, _earlierCost) = (_offeredCost / 2, (_earlierCost + signals.AddOfferedCost(0)) / 2);
     }
+
+    private bool MayLimit(long nowMs) => nowMs - _slowSinceMs >= MaxHiccupMs || signals.IsShortOfCpu;
 
     private void Adjust(long nowMs, long elapsedMs)
     {
@@ -73,16 +99,19 @@ internal sealed class ConcurrencyLimit(ILoadSignals signals, long createdAtMs, b
         // A duration that remains at the lowest concurrency is not queueing: the leader is distant, or the requests are large.
         bool isUnloaded = IsLimited && _interval.MaxCost < MinCost + ((double)_interval.CompletedCost / _interval.Completed);
         _unloadedMs = Math.Min(durationMs, isUnloaded ? TargetMs : _unloadedMs);
-        // Commits also slow down for a moment when the CPU is saturated, which must not raise the target.
-        long commitMs = waitsForCommits ? signals.CommitMs : 0;
-        if (commitMs <= _fastestCommit.Ms || nowMs - _fastestCommit.AtMs > CommitWindowMs)
-            _fastestCommit = (commitMs, nowMs);
-        TargetMs = Math.Max(MinTargetMs, Math.Max(CommitsPerTarget * _fastestCommit.Ms, 1.5 * _unloadedMs));
+        // A lack of CPU time slows commits too, which must not raise the target.
+        bool isShortOfCpu = (IsLimited || delayMs > MinTargetMs) && signals.IsShortOfCpu;
+        long commitMs =
+            !waitsForCommits ? 0
+            : isShortOfCpu ? signals.SyncMs
+            : signals.CommitMs;
+        TargetMs = Math.Max(MinTargetMs, Math.Max(CommitsPerTarget * commitMs, 1.5 * _unloadedMs));
         Throughput += (((double)_interval.CompletedCost / elapsedMs) - Throughput) / 4;
 
-        // Requests that wait for slow disks or for a leader are slow at any load.
-        bool waitsForDisks = ageMs < MinTargetMs && durationMs <= CommitsPerTarget * commitMs;
-        if (delayMs > Math.Max(SlowMs, TargetMs) && !waitsForDisks && signals.IsReady)
+        // Requests that wait for a leader are slow at any load, but a lack of CPU time may be why there is no leader.
+        bool isSlow = delayMs > Math.Max(SlowMs, TargetMs) && (signals.IsReady || isShortOfCpu);
+        _slowSinceMs = isSlow || IsLimited ? _slowSinceMs ?? nowMs : null;
+        if (isSlow && IsResponsible && MayLimit(nowMs))
             _contendedAtMs = nowMs;
         else if (!IsLimited)
             return;
@@ -99,10 +128,10 @@ internal sealed class ConcurrencyLimit(ILoadSignals signals, long createdAtMs, b
         CostInFlight += cost;
     }
 
-    private struct Interval
+    private struct Interval(ILoadSignals signals, long startMs)
     {
-        public long StartMs;
-        public long EarlierRequests;
+        public readonly long StartMs = startMs;
+        public readonly long EarlierRequests = signals.RequestCount;
         public long AgesMs;
         public long DurationsMs;
         public long Completed;

@@ -12,5 +12,14 @@ internal interface ILoadSignals
     /// <summary>How long a commit takes without queueing.</summary>
     long CommitMs { get; }
 
+    /// <summary>How long this node's disk takes to sync the log.</summary>
+    long SyncMs { get; }
+
     bool IsReady { get; }
+
+    /// <inheritdoc cref="CpuDemand.IsShort"/>
+    bool IsShortOfCpu { get; }
+
+    /// <summary>Adds to the work that all routes were offered since the node started, and returns the sum.</summary>
+    long AddOfferedCost(int cost);
 }

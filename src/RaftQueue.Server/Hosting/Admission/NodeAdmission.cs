@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Http;
 using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Server.Hosting;
@@ -16,7 +17,9 @@ internal sealed class NodeAdmission(Node node, IClock clock, ILogger logger) : I
     private const long ReportedMs = 60_000;
 
     private readonly ConcurrentDictionary<string, AdmissionQueue> _queues = new(StringComparer.OrdinalIgnoreCase);
+    private readonly CpuDemand _cpu = new(Environment.ProcessorCount);
     private long _requestCount;
+    private long _offeredCost;
     private long _shedCount;
     private long _abandonedCount;
     private long _shedAtMs = long.MinValue / 2;
@@ -32,7 +35,11 @@ internal sealed class NodeAdmission(Node node, IClock clock, ILogger logger) : I
 
     public long CommitMs => node.CommitMs;
 
+    public long SyncMs => node.SyncMs;
+
     public bool IsReady => node.IsReady;
+
+    public bool IsShortOfCpu => _cpu.IsShort(NowMs);
 
     public long ShedCount => Volatile.Read(ref _shedCount);
 
@@ -44,7 +51,7 @@ internal sealed class NodeAdmission(Node node, IClock clock, ILogger logger) : I
     public bool IsShedding => NowMs - Volatile.Read(ref _shedAtMs) < 3_000;
 
     /// <summary>
-    /// Names a request's route, such as <c>POST /v1/queues/*/jobs</c>. Only the third segment of a path is ever a parameter, so
+    /// Names a request's route, such as <c>POST /v1/queues/*/jobs</c>. A path's parameter is almost always its third segment, so
     /// the listener can name a route without the web server's routing.
     /// </summary>
     public static string RouteOf(ReadOnlySpan<char> method, ReadOnlySpan<char> path)
@@ -56,15 +63,14 @@ internal sealed class NodeAdmission(Node node, IClock clock, ILogger logger) : I
     }
 
     /// <summary>Returns a route's queue. The route must exist, because queues are never removed.</summary>
-    public AdmissionQueue QueueOf(string route, bool isStatus) =>
-        _queues.GetOrAdd(
-            route,
-            static (_, state) => new AdmissionQueue(state.Signals, state.isStatus),
-            (Signals: this, isStatus)
-        );
+    public AdmissionQueue QueueOf(RequestClass request) =>
+        FindQueue(request.Route)
+        ?? _queues.GetOrAdd(request.Route, new AdmissionQueue(this, request.Lane == WorkLane.Status, request.IsProtected));
 
     /// <summary>Returns null for a route that is exempt, does not exist, or has had no request.</summary>
     public AdmissionQueue? FindQueue(string route) => _queues.GetValueOrDefault(route);
+
+    public long AddOfferedCost(int cost) => Interlocked.Add(ref _offeredCost, cost);
 
     public void CountRequest() => Interlocked.Increment(ref _requestCount);
 

@@ -1,5 +1,6 @@
 using RaftQueue.JobService;
 using RaftQueue.Runtime;
+using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Hosting;
 
@@ -38,44 +39,41 @@ internal sealed class RequestAdmission : ILongPollAdmission, IDisposable
         return admission;
     }
 
-    /// <summary>Waits for the request's turn. Returns false if the request is shed, or if its caller has left.</summary>
-    public async ValueTask<bool> TryEnterAsync(string route, long bodyBytes, bool isStatus = false, bool skipsIfLeft = true)
+    /// <summary>
+    /// Waits for the request's turn. Returns false if the request is shed, or if its caller has left while it waited.
+    /// </summary>
+    public async ValueTask<bool> TryEnterAsync(RequestClass request, long bodyBytes, bool skipsIfLeft = true)
     {
-        AdmissionQueue queue = _queue = _server.Admission.QueueOf(route, isStatus);
+        if (request.IsExempt)
+        {
+            _server.Admission.AddOfferedCost(AdmissionQueue.CostOfWrite(bodyBytes));
+            return true;
+        }
+
+        AdmissionQueue queue = _queue = _server.Admission.QueueOf(request);
         TcpState state = TcpState.Of(_connection.Socket);
-        CancellationToken closed = skipsIfLeft ? _connection.Closed : default;
-        _ticket =
-            skipsIfLeft && state.IsClosed
-                ? null
-                : queue.Enter(
-                    _shareName,
-                    queue.CostOf(bodyBytes),
-                    state.DataAgeMs,
-                    isNewConnection: _connection.RequestCount == 1
-                );
+        bool hasLeft = skipsIfLeft && state.HasTimedOut;
+        _ticket = hasLeft
+            ? null
+            : queue.Enter(_shareName, queue.CostOf(bodyBytes), state.DataAgeMs, _connection.RequestCount == 1);
         bool isAdmitted = _ticket is not null;
         if (_ticket is { Turn: { } turn } ticket)
         {
+            CancellationToken closed = skipsIfLeft && !turn.Task.IsCompleted ? _connection.Closed : default;
             await using (closed.UnsafeRegister(_ => queue.Leave(ticket), null))
                 isAdmitted = await turn.Task;
             // Otherwise a chain of requests that complete synchronously would keep the thread from all other work.
             await Task.Yield();
-            state = TcpState.Of(_connection.Socket);
+            hasLeft = closed.IsCancellationRequested || (closed.CanBeCanceled && HasCallerLeft);
         }
 
-        if ((skipsIfLeft && state.IsClosed) || closed.IsCancellationRequested)
-        {
+        if (hasLeft)
             _server.Admission.CountAbandoned();
-            ClosesConnection = true;
-            return false;
-        }
-
-        if (isAdmitted)
+        else if (isAdmitted)
             return true;
-        _server.Admission.CountShed(route, _shareName);
-        // The listener rejects a retry at a fraction of the cost. With TLS, however, it cannot distinguish that retry from a
-        // worker.
-        ClosesConnection = !_server.Options.Http.IsHttps || !queue.TryAffordRejection(_shareName);
+        else
+            _server.Admission.CountShed(request.Route, _shareName);
+        ClosesConnection = true; // The listener rejects or paces a retry at a fraction of the cost.
         return false;
     }
 

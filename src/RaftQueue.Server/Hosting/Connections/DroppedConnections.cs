@@ -12,7 +12,6 @@ namespace RaftQueue.Server.Hosting;
 internal sealed class DroppedConnections(NodeAdmission admission, FloodBacklog flood)
 {
     private const int MinFloodConnections = 8;
-    private const long MinPatienceMs = 300;
     private const long GraceMs = 1_000;
 
     private (long FirstMs, long LastMs) _timeouts;
@@ -31,7 +30,7 @@ internal sealed class DroppedConnections(NodeAdmission admission, FloodBacklog f
     /// <summary>Counts a connection as shed, or as abandoned if its caller has left and that is not a lasting pattern.</summary>
     public void Record(Socket socket, TcpState state, string route, string shareName)
     {
-        if (state.IsClosed && !(state.DataAgeMs >= MinPatienceMs && RecordTimeout()))
+        if (state.IsClosed && !(state.HasTimedOut && RecordTimeout()))
             admission.CountAbandoned();
         else
             admission.CountShed(route, shareName);

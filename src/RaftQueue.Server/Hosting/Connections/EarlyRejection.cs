@@ -33,10 +33,13 @@ internal sealed class EarlyRejection(ServerContext server, FloodBacklog flood)
         Ended,
     }
 
-    public Result Apply(Socket socket, TcpState state, bool mayKeepOpen)
+    /// <param name="unreadBytes">The rest of a rejected body, which precedes the next request.</param>
+    public Result Apply(Socket socket, TcpState state, bool mayKeepOpen, ref int unreadBytes)
     {
         _dropped.Sweep();
-        if (!state.IsClosed && !server.Admission.IsShedding)
+        if (unreadBytes > 0)
+            return Discard(socket, ref unreadBytes);
+        if (!state.HasTimedOut && !server.Admission.IsShedding)
             return Result.Passed;
         socket.Blocking = false;
         Span<byte> received = _buffer.AsSpan(0, socket.Receive(_buffer, SocketFlags.Peek, out SocketError error));
@@ -46,41 +49,68 @@ internal sealed class EarlyRejection(ServerContext server, FloodBacklog flood)
             return Result.Held;
         if (
             !PeekedRequest.TryParse(received, out PeekedRequest request)
+            || request.BodyBytes > server.Limits.BodyBytes
             || Classify(request) is not var (route, shareName, response)
             || server.Admission.FindQueue(route) is not { } queue
         )
             return Result.Passed;
-        if (state.IsClosed)
+        if (state.HasTimedOut)
         {
             _dropped.Record(socket, state, route, shareName);
             return Result.Ended;
         }
 
-        if (!queue.RejectsNewConnection(shareName, queue.CostOf(request.Body.Length)))
+        // Closing a connection while its body arrives would reset it, and the caller would miss the response.
+        int missingBytes = request.BodyBytes - request.Body.Length;
+        bool keepsOpen = mayKeepOpen && request.IsKeepAlive;
+        if ((missingBytes > 0 && !keepsOpen) || !queue.RejectsNewConnection(shareName, queue.CostOf(request.BodyBytes)))
             return Result.Passed;
         server.Admission.CountShed(route, shareName);
         flood.Divert(socket);
-        bool keepsOpen = mayKeepOpen && request.IsKeepAlive;
         byte[] bytes = keepsOpen ? response.KeepingOpen : response.Closing;
         // Either call falls short only if the client has left or does not read.
         bool isComplete =
             socket.Receive(received, SocketFlags.None, out _) == received.Length
             && socket.Send(bytes, SocketFlags.None, out _) == bytes.Length;
-        return keepsOpen && isComplete ? Result.Held : Result.Ended;
+        unreadBytes = missingBytes;
+        return keepsOpen && isComplete ? Discard(socket, ref unreadBytes) : Result.Ended;
+    }
+
+    /// <summary>With MSG_TRUNC, Linux drops the bytes instead of copying them.</summary>
+    private Result Discard(Socket socket, ref int unreadBytes)
+    {
+        for (int count; unreadBytes > 0; unreadBytes -= count)
+        {
+            count = socket.Receive(
+                _buffer.AsSpan(0, Math.Min(unreadBytes, _buffer.Length)),
+                SocketFlags.Truncated,
+                out var error
+            );
+            if (count == 0)
+                return error == SocketError.WouldBlock ? Result.Held : Result.Ended;
+        }
+
+        return Result.Held;
     }
 
     private (string Route, string ShareName, Response Response)? Classify(in PeekedRequest request)
     {
         (string method, string path, string? authorization) = (request.Method, request.Path, request.Authorization);
         bool isSqs = method == "POST" && (path == "/" || SqsEndpoint.QueueOf(new(path)) is not null);
-        string? route = isSqs ? SqsEndpoint.Classify(request.SqsTarget, request.Body).Route : NodeAdmission.RouteOf(method, path);
+        if (isSqs && request.SqsTarget is null && request.Body.Length < request.BodyBytes)
+            return null; // The action may be in the rest of the form.
+        string route = isSqs ? SqsEndpoint.Classify(request.SqsTarget, request.Body).Route : NodeAdmission.RouteOf(method, path);
+        if (route.Equals(RequestClass.Lease.Route, StringComparison.OrdinalIgnoreCase) && MayHaveOutcomes(request))
+            return null;
         string? shareName = "";
         if (server.Tokens.Length > 0)
             shareName = ShareNameOf(isSqs ? SqsEndpoint.AccessKeyId(authorization) : ClientProtocol.BearerToken(authorization));
-        return route is null || shareName is null
-            ? null
-            : (route, shareName, isSqs || method == "HEAD" ? EmptyResponse : ApiResponse);
+        return shareName is null ? null : (route, shareName, isSqs || method == "HEAD" ? EmptyResponse : ApiResponse);
     }
+
+    /// <summary>JSON can escape the letters of a field's name.</summary>
+    private static bool MayHaveOutcomes(in PeekedRequest lease) =>
+        lease.Body.Length < lease.BodyBytes || lease.Body.IndexOf("finish"u8) >= 0 || lease.Body.Contains((byte)'\\');
 
     /// <summary>Returns null for an invalid token, so that the ordinary path logs the failed authentication.</summary>
     private string? ShareNameOf(ReadOnlySpan<char> token)

@@ -20,11 +20,14 @@ internal ref struct PeekedRequest
 
     public bool IsKeepAlive { get; private set; }
 
+    /// <summary>The part of the body that has arrived.</summary>
     public ReadOnlySpan<byte> Body { get; private set; }
 
+    public readonly int BodyBytes => _contentLength ?? 0;
+
     /// <summary>
-    /// Succeeds only if the bytes are exactly one request whose length is unambiguous, so that no part of a body can be mistaken
-    /// for the next request.
+    /// Succeeds only if the bytes begin exactly one request whose length is unambiguous, so that no part of a body can be
+    /// mistaken for the next request.
     /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> bytes, out PeekedRequest request)
     {
@@ -43,7 +46,7 @@ internal ref struct PeekedRequest
         }
 
         request.Body = bytes[(headBytes + 4)..];
-        return request.Body.Length == (request._contentLength ?? 0);
+        return request.Body.Length <= request.BodyBytes;
     }
 
     private bool TryReadTarget(scoped ReadOnlySpan<byte> line)
@@ -81,6 +84,6 @@ internal ref struct PeekedRequest
             SqsTarget = Encoding.Latin1.GetString(value);
         else if (Ascii.EqualsIgnoreCase(name, "Connection"u8))
             IsKeepAlive &= Ascii.EqualsIgnoreCase(value, "keep-alive"u8);
-        return !Ascii.EqualsIgnoreCase(name, "Transfer-Encoding"u8);
+        return !Ascii.EqualsIgnoreCase(name, "Transfer-Encoding"u8) && !Ascii.EqualsIgnoreCase(name, "Expect"u8);
     }
 }

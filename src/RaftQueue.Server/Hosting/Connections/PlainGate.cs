@@ -16,7 +16,7 @@ internal sealed class PlainGate(ServerContext server, FloodBacklog flood, bool i
 
     private readonly EarlyRejection _rejection = new(server, flood);
     private readonly Queue<Socket> _passed = [];
-    private readonly Dictionary<Socket, long> _held = []; // with the time since which each has been idle
+    private readonly Dictionary<Socket, (long IdleSinceMs, int UnreadBytes)> _held = [];
 
     public int ConnectionsPerTurn => 8 * Environment.ProcessorCount;
 
@@ -40,17 +40,22 @@ internal sealed class PlainGate(ServerContext server, FloodBacklog flood, bool i
         Socket.Select(readable, null, null, microSeconds: 0);
         foreach (Socket socket in readable)
         {
-            _held.Remove(socket);
-            Examine(socket, state: default); // saves a system call, because the next read reveals a closed connection
+            _held.Remove(socket, out (long, int) held);
+            Examine(socket, state: default, held); // saves a system call, because the next read reveals a closed connection
         }
 
         // Kestrel gets the idle connections, because closing one could cut off a request that is on its way.
-        long idleSinceMs = server.Admission.NowMs - (server.Admission.IsShedding ? MaxIdleMs : 0);
-        foreach ((Socket idle, _) in _held.Where(each => each.Value <= idleSinceMs).Take(ConnectionsPerTurn))
+        foreach ((Socket idle, (_, int unreadBytes)) in _held.Where(each => IsIdle(each.Value)).Take(ConnectionsPerTurn))
         {
             _held.Remove(idle);
-            _passed.Enqueue(idle);
+            if (unreadBytes > 0)
+                idle.Dispose();
+            else
+                _passed.Enqueue(idle);
         }
+
+        bool IsIdle((long SinceMs, int UnreadBytes) held) =>
+            server.Admission.NowMs - held.SinceMs >= (server.Admission.IsShedding || held.UnreadBytes > 0 ? MaxIdleMs : 0);
     }
 
     public Socket? TakeNext() => _passed.TryDequeue(out Socket? socket) ? socket : null;
@@ -61,13 +66,15 @@ internal sealed class PlainGate(ServerContext server, FloodBacklog flood, bool i
             socket.Dispose();
     }
 
-    private void Examine(Socket socket, TcpState state)
+    private void Examine(Socket socket, TcpState state, (long IdleSinceMs, int UnreadBytes) held = default)
     {
-        EarlyRejection.Result result = _rejection.Apply(socket, state, mayKeepOpen: _held.Count < MaxHeld);
+        if (held.UnreadBytes == 0) // The rest of a rejected body does not postpone the timeout.
+            held.IdleSinceMs = server.Admission.NowMs;
+        EarlyRejection.Result result = _rejection.Apply(socket, state, mayKeepOpen: _held.Count < MaxHeld, ref held.UnreadBytes);
         if (result == EarlyRejection.Result.Passed)
             _passed.Enqueue(socket);
         else if (result == EarlyRejection.Result.Held)
-            _held.Add(socket, server.Admission.NowMs);
+            _held.Add(socket, held);
         else
             socket.Dispose();
     }

@@ -12,8 +12,14 @@ internal readonly record struct TcpState(bool IsClosed, long DataAgeMs)
 {
     private const int TcpInfo = 11; // TCP_INFO of linux/tcp.h
     private const int LastDataReceivedOffset = 52; // tcpi_last_data_recv of struct tcp_info, whose first byte is the state
+    private const long MinPatienceMs = 300;
     private const byte Close = 7;
     private const byte CloseWait = 8;
+
+    /// <summary>
+    /// Whether the caller has probably given up. One that closes its sending side right after its request still wants it served.
+    /// </summary>
+    public bool HasTimedOut => IsClosed && DataAgeMs >= MinPatienceMs;
 
     public static TcpState Of(Socket? socket)
     {

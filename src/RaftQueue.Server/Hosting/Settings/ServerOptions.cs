@@ -116,6 +116,9 @@ public sealed record ServerOptions
     [Range(0, 600_000)]
     public int ShutdownDelayMs { get; init; }
 
+    /// <summary>Whether Kestrel accepts the connections on Linux too, instead of the listener that sheds them early.</summary>
+    public bool UseKestrelListener { get; init; }
+
     public HttpLimits HttpLimits { get; init; } = new();
 
     public RequestLimits Limits { get; init; } = new();

@@ -57,6 +57,7 @@ internal static class SettingsReader
                 HeartbeatMs = heartbeat,
                 ElectionTimeoutMs = settings.Integer("ElectionTimeoutMs", 3 * heartbeat, 120_000, Math.Max(300, 3 * heartbeat)),
                 QuorumMemory = ReadDurability(settings),
+                UseKestrelListener = settings.Bool("UseKestrelListener", defaultValue: false),
                 HttpLimits = settings.Section("HttpLimits").FillAll(new HttpLimits()),
                 Limits = settings.Section("Limits").FillAll(new RequestLimits()),
                 MaxStateMiB = settings.Has("MaxStateMiB")

@@ -7,7 +7,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Overload;
 
-/// <summary>Each test has a gate in front of a route that sheds load, and whose clock stands still.</summary>
+/// <summary>Each test has a gate in front of a route that sheds load. Its clock then does not advance.</summary>
 public sealed class EarlyRejectionTests : IClassFixture<TestNode>, IDisposable
 {
     private readonly ManualClock _clock = new();

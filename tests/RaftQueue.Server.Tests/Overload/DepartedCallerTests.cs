@@ -14,14 +14,17 @@ public sealed class DepartedCallerTests(TestNode node) : IClassFixture<TestNode>
     [InlineData(true)]
     public async Task AnEnqueueThatHasNotWaitedIsServed(bool isEstablished)
     {
-        const int Jobs = 30;
+        const int Jobs = 10;
         await node.Http.PostAsync($"/v1/queues/{_queue}/jobs", "{}");
         // A machine that stalls makes a request wait, and the node then counts that request as abandoned.
         long abandoned = node.Host.Server.Admission.AbandonedCount;
-        for (int i = 0; i < Jobs; i++)
+        for (int sent = 1; sent <= Jobs; sent++)
+        {
             await SendAndLeaveAsync($"/v1/queues/{_queue}/jobs", "{}", isEstablished);
-        await Eventually.TrueAsync(async () => await CountAsync("ready") + Skipped() == 1 + Jobs);
-        Assert.NotEqual(Jobs, Skipped());
+            await Eventually.TrueAsync(async () => await CountAsync("ready") + Skipped() == 1 + sent);
+        }
+
+        Assert.InRange(Skipped(), 0, 2);
 
         long Skipped() => node.Host.Server.Admission.AbandonedCount - abandoned;
     }

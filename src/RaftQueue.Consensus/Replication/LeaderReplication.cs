@@ -164,11 +164,12 @@ internal sealed class LeaderReplication
         peer.IsLogStalled = message.Reject;
         peer.IsUnfit = message.Unfit;
         peer.WantsCheckpoint = message.Force;
-        // Record the peer's apply stall time, unless the reply is stale, for example because it was buffered in a socket while
-        // this process was paused. A peer with an older version does not report that time, so if it reports that it should not
-        // lead, assume a stall of one election timeout.
+        // An older version does not report its apply stall, so assume one election timeout if the peer should not lead.
+        long applyStuckMs = message.ApplyStuckMs ?? (message.Unfit ? _state.Options.ElectionTimeoutMs : 0);
+        peer.IsFull = message.Unfit && applyStuckMs <= ElectionTimeoutMsOf(peer);
+        // A reply is stale if, for example, it was buffered in a socket while this process was paused.
         if (message.Context >= Math.Max(_countedFromRound, peer.Round))
-            peer.RecordApplyStall(message.ApplyStuckMs ?? (message.Unfit ? _state.Options.ElectionTimeoutMs : 0), _state.NowMs);
+            peer.RecordApplyStall(applyStuckMs, _state.NowMs);
         RecordReply(peer, message.Context);
         peer.AwaitsDisk = false;
         switch (peer.State)
@@ -237,10 +238,10 @@ internal sealed class LeaderReplication
     /// remaining space is reserved for finishing jobs. Unresponsive nodes do not count either, but the result is always true if
     /// no peer is full.
     /// </summary>
-    public bool HasCapacity() => !_peers.Exists(IsFull) || Quorum.Reached(_state.Members!, CapacityOf) > 0;
+    public bool HasCapacity() => !_peers.Exists(static peer => peer.IsFull) || Quorum.Reached(_state.Members!, CapacityOf) > 0;
 
     /// <summary>Returns whether any responsive peer has a full disk.</summary>
-    public bool IsAnyFull() => _peers.Exists(peer => IsFull(peer) && !IsStale(peer.LastHeardMs));
+    public bool IsAnyFull() => _peers.Exists(peer => peer.IsFull && !IsStale(peer.LastHeardMs));
 
     /// <summary>Returns whether any responsive peer has asked for a new checkpoint.</summary>
     public bool IsCheckpointWanted() => _peers.Exists(peer => peer.WantsCheckpoint && !IsStale(peer.LastHeardMs));
@@ -466,12 +467,6 @@ internal sealed class LeaderReplication
     /// </summary>
     private bool OthersMayFormQuorum() => _state.Members!.Voters.Count > 3 && Quorum.Reached(_state.Members!, CanPersistOf) == 1;
 
-    /// <summary>
-    /// Returns whether the peer's disk is full. Peers do not report this directly, so it is inferred when a peer is unfit to lead
-    /// although its apply loop is not stalled, which the peer decides by its own election timeout.
-    /// </summary>
-    private bool IsFull(Progress peer) => peer.IsUnfit && peer.ApplyStuckMs <= ElectionTimeoutMsOf(peer);
-
     private int ElectionTimeoutMsOf(Progress peer) => _state.PeerTimeouts.ElectionTimeoutMsOf(peer.Id);
 
     private long CapacityOf(NodeId id)
@@ -479,7 +474,7 @@ internal sealed class LeaderReplication
         if (PeerOf(id) is not { } peer)
             return 1;
         bool silent = peer.LastHeardMs < 0 ? !peer.Active : IsStale(peer.LastHeardMs);
-        return silent || IsFull(peer) ? 0 : 1;
+        return silent || peer.IsFull ? 0 : 1;
     }
 
     /// <summary>

@@ -50,6 +50,12 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     /// </summary>
     public bool IsUnfit { get; set; }
 
+    /// <summary>
+    /// Whether the peer's disk is full. Peers do not report this directly, so it is inferred when one reply shows a peer unfit to
+    /// lead although its apply loop is not stalled, which the peer decides by its own election timeout.
+    /// </summary>
+    public bool IsFull { get; set; }
+
     /// <summary>Whether the peer requested a checkpoint in its last heartbeat reply.</summary>
     public bool WantsCheckpoint { get; set; }
 

@@ -54,6 +54,23 @@ public sealed class FullDiskScenarioTests
     }
 
     [Fact]
+    public void AStaleReplyOfAStalledFollowerDoesNotCountAsFull()
+    {
+        Lab lab = Begin(3);
+        lab.Advance(LongMs);
+        for (; lab.InFlight.Count == 0; lab.Node(1).Drain())
+            lab[1].Tick(++lab.NowMs);
+        var heartbeats = lab.InFlight.ToList();
+        lab.Advance(LongMs);
+
+        lab[2].IsUnfit = lab[3].IsUnfit = true;
+        lab[2].ApplyStuckSinceMs = lab[3].ApplyStuckSinceMs = lab.NowMs - LongMs;
+        lab.InFlight.AddRange(heartbeats);
+        lab.Settle();
+        Assert.True(lab[1].HasCapacity);
+    }
+
+    [Fact]
     public void AnUnreachableFollowerAloneDoesNotBlockWork()
     {
         Lab lab = Begin(3);

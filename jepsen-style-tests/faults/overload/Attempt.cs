@@ -20,6 +20,9 @@ internal sealed class Attempt(bool isRetry = false)
 
     public bool IsRetry => isRetry;
 
+    /// <summary>False if the callers had no connection left for the request.</summary>
+    public bool IsSent { get; set; } = true;
+
     public double StartedAt { get; } = Clock.Now;
 
     public double EndedAt { get; private set; } = double.PositiveInfinity;

@@ -23,6 +23,7 @@ internal static class Flood
         if (phases.Length == 0)
             return;
         long term = (long)trial.Shard["term"]!;
+        ThrottledNode leader = trial.Nodes[(int)trial.Shard["leader"]! - 1];
 
         // Without tokens, a node cannot distinguish quiet enqueues from a flood of enqueues.
         bool hasQuiet = trial.Row.UsesTokens || trial.Row.Workload.JobsPerRequest == 0;
@@ -34,9 +35,15 @@ internal static class Flood
             double start = Clock.Now + SettlingSeconds;
             double end = start + MeasuredSeconds;
             using (callers.Offer((load - steadyLoad) * capacity))
+            {
+                if (trial.Row.PausesLeader)
+                    Pause(leader, afterSeconds: 3, seconds: 2);
                 Clock.Sleep(end + RawCallers.PatienceSeconds - Clock.Now);
+            }
+
             double possible = capacity * MeasuredSeconds;
-            Percent("calls started", Started(callers).Count(each => !each.IsRetry) / (load * possible), min: 90);
+            int started = Started(callers).Count(each => each is { IsRetry: false, IsSent: true });
+            Percent("calls started", started / (load * possible), min: 90);
             Percent("goodput", Started(callers).Count(each => each.IsConfirmedInTime) / possible, minPercent);
             Percent("workers' rate", workers.JobsPerSecond(start, end) / calmRate, min: 15);
             Percent("liveness checks within 1 s", SuccessRate(liveness), min: 90);
@@ -55,7 +62,15 @@ internal static class Flood
 
         report.Measure("seconds to recover afterwards", Stall.AwaitRecovery(callers.Attempts), max: Stall.MaxRecoverySeconds);
         trial.Settle();
-        report.Measure("elections", (long)trial.Shard["term"]! - term, max: 2);
+        report.Measure("elections", (long)trial.Shard["term"]! - term, max: trial.Row.PausesLeader ? 3 : 2);
         report.Check("the log names the overload", trial.HasLoggedOverload);
+    }
+
+    private static void Pause(ThrottledNode node, int afterSeconds, int seconds)
+    {
+        Clock.Sleep(afterSeconds);
+        node.Send(Signals.Stop);
+        Clock.Sleep(seconds);
+        node.Send(Signals.Continue);
     }
 }

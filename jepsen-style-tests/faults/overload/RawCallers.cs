@@ -65,17 +65,19 @@ internal sealed class RawCallers(Trial trial, Workload workload, string? token =
         if (!_idle[node].TryPop(out RawConnection? connection))
         {
             if (!IsProbe && RawConnection.OpenCount >= MaxConnections)
-                return false;
+                return attempt.IsSent = false;
             IPAddress host = IsProbe ? IPAddress.Loopback : new([127, 0, 1, (byte)(1 + (number % Hosts))]);
             connection = new RawConnection(host, trial.Nodes[node].Address.Port, trial.Trust);
         }
 
-        int status = await connection.ExchangeAsync(workload.Encode(attempt.Name, token, trial.NextTarget()), timeoutSeconds);
+        string? target = workload == trial.Row.Workload ? trial.NextTarget() : null;
+        int status = await connection.ExchangeAsync(workload.Encode(attempt.Name, token, target), timeoutSeconds);
+        if (status == 503 && target is not null)
+            trial.RejectedTargets.Enqueue(target);
         attempt.End(
             status switch
             {
                 200 or 201 => Outcome.Confirmed,
-                409 when workload == Workload.Completions => Outcome.Confirmed, // A long flood repeats its jobs.
                 (>= 400 and < 500) or 503 => Outcome.Rejected,
                 _ => Outcome.Unknown,
             }

@@ -5,6 +5,9 @@ internal sealed record Row(string Name, Workload Workload, Action<Trial> Run, bo
 {
     public bool HasSlowDisks { get; private init; }
 
+    /// <summary>Whether the leader is paused during the flood, which leaves the other nodes with spare CPU time.</summary>
+    public bool PausesLeader { get; private init; }
+
     public static Row[] All(bool isCurve)
     {
         return
@@ -22,6 +25,7 @@ internal sealed record Row(string Name, Workload Workload, Action<Trial> Run, bo
             new("reads", Workload.Reads("/v1/queues/work"), Floods((2, 25))),
             new("sqs", Workload.SqsMessages, Floods((2, 25))),
             new("large", Workload.LargeJobs(250_000), FloodAboveHalf(minPercent: 40)),
+            new("large-failover", Workload.LargeJobs(250_000), FloodAboveHalf(minPercent: 40)) { PausesLeader = true },
             new("messages", Workload.Messages, FloodAboveHalf(minPercent: 25)),
             new("completions", Workload.Completions, FloodAboveHalf(minPercent: 25)),
             new("empty-leases", Workload.EmptyLeases, FloodAboveHalf(minPercent: 25)),

@@ -63,6 +63,9 @@ internal sealed class Trial : IDisposable
     /// <summary>Accepts the nodes' certificate. Null for plain HTTP.</summary>
     public X509ChainPolicy? Trust { get; }
 
+    /// <summary>The targets of shed requests. They are used again, because a job can be completed only once.</summary>
+    public ConcurrentQueue<string> RejectedTargets { get; } = [];
+
     public JsonNode Shard => Call("GET /v1/cluster")["shards"]![0]!;
 
     public bool HasLoggedOverload =>
@@ -82,7 +85,9 @@ internal sealed class Trial : IDisposable
 
     /// <summary>Returns the id of the next of the <see cref="Workload.Targets"/>, or null if there are none.</summary>
     public string? NextTarget() =>
-        _targets.Count == 0 ? null : _targets[Interlocked.Increment(ref _targetCount) % _targets.Count];
+        _targets.Count == 0 ? null
+        : RejectedTargets.TryDequeue(out string? id) ? id
+        : _targets[Interlocked.Increment(ref _targetCount) % _targets.Count];
 
     public void SetCores(double cores)
     {

@@ -48,6 +48,16 @@ public sealed class AdmissionQueueTests
     }
 
     [Fact]
+    public void AFailoverDuringAFloodDoesNotLiftTheLimit()
+    {
+        _route.Run(12_000, Flood);
+        _route.FixedCpuShortage = false; // The node only waits for a leader.
+        _route.Stall(2_000);
+        _route.Run(2_000, Flood);
+        Assert.InRange(_route.QueueingMs, 1, 500);
+    }
+
+    [Fact]
     public void AQuietTokenIsServedBesideAFloodOfBatches()
     {
         (int, string, int)[] loads = [(10, "noisy", 12), (25, "quiet", 1)];

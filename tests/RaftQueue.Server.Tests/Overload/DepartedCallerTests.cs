@@ -1,4 +1,10 @@
+using System.Net;
 using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using RaftQueue.JobService;
+using RaftQueue.Server.Hosting;
+using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Tests.Overload;
 
@@ -27,6 +33,27 @@ public sealed class DepartedCallerTests(TestNode node) : IClassFixture<TestNode>
         Assert.InRange(Skipped(), 0, 2);
 
         long Skipped() => node.Host.Server.Admission.AbandonedCount - abandoned;
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task ARequestThatHasWaitedIsSkippedOnlyIfItsCallerHasLeft(bool hasLeft)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, port: 0);
+        listener.Start();
+        using var caller = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await caller.ConnectAsync(listener.LocalEndpoint);
+        using Socket accepted = await listener.AcceptSocketAsync();
+        caller.Send("request"u8);
+        if (hasLeft)
+            caller.Shutdown(SocketShutdown.Send);
+        await Task.Delay(500);
+
+        await using var context = new DefaultConnectionContext();
+        context.Features.Set<IConnectionSocketFeature>(new SocketFeature(accepted));
+        using var admission = RequestAdmission.Open(node.Host.Server, new OpenConnection(context, opened: 0), Caller.Anonymous);
+        Assert.Equal(!hasLeft, await admission.TryEnterAsync(RequestClass.Lease, bodyBytes: 7));
     }
 
     [Theory]
@@ -84,4 +111,6 @@ public sealed class DepartedCallerTests(TestNode node) : IClassFixture<TestNode>
         socket.Send(Encoding.ASCII.GetBytes($"POST {path} HTTP/1.1\r\nHost: localhost\r\n{headers}\r\n\r\n{body}"));
         socket.Shutdown(SocketShutdown.Send);
     }
+
+    private sealed record SocketFeature(Socket Socket) : IConnectionSocketFeature;
 }

@@ -151,7 +151,9 @@ internal sealed class AdmissionQueue(ILoadSignals signals, bool isStatus = false
         // A token that sends far less than an equal part waits only because of the others.
         bool isQuiet = _activeShares > 1 && 2 * share.OfferedCost * _activeShares < _limit.Throughput * congestedMs;
         // The requests of a burst all arrive before the grace period ends, however late the node sees them.
-        return share.IsShedding |= !isQuiet && congestedMs - ageMs >= GraceMs;
+        if (share.IsShedding |= !isQuiet && congestedMs - ageMs >= GraceMs)
+            _limit.RecordShedding(nowMs);
+        return share.IsShedding;
     }
 
     private double WaitMsOf(long costAhead) =>

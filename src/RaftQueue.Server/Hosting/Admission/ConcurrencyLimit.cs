@@ -52,6 +52,9 @@ internal sealed class ConcurrencyLimit(ILoadSignals signals, long createdAtMs, b
         signals.AddOfferedCost(cost);
     }
 
+    /// <summary>Keeps the limit until the overload ends, because a node that only waits for a leader has spare CPU time.</summary>
+    public void RecordShedding(long nowMs) => _slowSinceMs = nowMs - MaxHiccupMs;
+
     public void Begin(int cost, long nowMs) => Change(cost, nowMs);
 
     public void End(int cost, long durationMs, long nowMs)

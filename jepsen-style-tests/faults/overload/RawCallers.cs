@@ -72,8 +72,8 @@ internal sealed class RawCallers(Trial trial, Workload workload, string? token =
 
         string? target = workload == trial.Row.Workload ? trial.NextTarget() : null;
         int status = await connection.ExchangeAsync(workload.Encode(attempt.Name, token, target), timeoutSeconds);
-        if (status == 503 && target is not null)
-            trial.RejectedTargets.Enqueue(target);
+        if (status is 0 or 503 && target is not null)
+            trial.UnconfirmedTargets.Enqueue(target);
         attempt.End(
             status switch
             {

@@ -63,8 +63,8 @@ internal sealed class Trial : IDisposable
     /// <summary>Accepts the nodes' certificate. Null for plain HTTP.</summary>
     public X509ChainPolicy? Trust { get; }
 
-    /// <summary>The targets of shed requests. They are used again, because a job can be completed only once.</summary>
-    public ConcurrentQueue<string> RejectedTargets { get; } = [];
+    /// <summary>The targets of requests that were shed or timed out, which later requests repeat.</summary>
+    public ConcurrentQueue<string> UnconfirmedTargets { get; } = [];
 
     public JsonNode Shard => Call("GET /v1/cluster")["shards"]![0]!;
 
@@ -86,7 +86,7 @@ internal sealed class Trial : IDisposable
     /// <summary>Returns the id of the next of the <see cref="Workload.Targets"/>, or null if there are none.</summary>
     public string? NextTarget() =>
         _targets.Count == 0 ? null
-        : RejectedTargets.TryDequeue(out string? id) ? id
+        : UnconfirmedTargets.TryDequeue(out string? id) ? id
         : _targets[Interlocked.Increment(ref _targetCount) % _targets.Count];
 
     public void SetCores(double cores)
@@ -153,6 +153,8 @@ internal sealed class Trial : IDisposable
 
     public void CheckJobs()
     {
+        if (Row.Workload == Workload.Completions)
+            Report.Check("no confirmed completion was repeated", _targetCount <= _targets.Count);
         int batch = Row.Workload.JobsPerRequest;
         if (batch == 0)
             return;

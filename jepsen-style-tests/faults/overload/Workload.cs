@@ -24,7 +24,7 @@ internal sealed record Workload(string Request, Func<string, string> BodyOf, int
         };
 
     public static Workload Completions { get; } =
-        new("POST /v1/jobs/{id}/complete", name => $$"""{"result":"{{name}}"}""", JobsPerRequest: 0, Callers: 96)
+        new("POST /v1/jobs/{id}/complete", _ => """{"result":"done"}""", JobsPerRequest: 0, Callers: 96)
         {
             Targets = (Batches: 100, Job: """{"external":true,"expireAfterMs":3600000}"""),
         };

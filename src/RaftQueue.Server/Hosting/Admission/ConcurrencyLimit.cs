@@ -52,7 +52,7 @@ internal sealed class ConcurrencyLimit(ILoadSignals signals, long createdAtMs, b
         signals.AddOfferedCost(cost);
     }
 
-    /// <summary>Keeps the limit until the overload ends, because a node that only waits for a leader has spare CPU time.</summary>
+    /// <summary>Keeps the limit until the overload ends, even if the CPU is idle while the node waits for a leader.</summary>
     public void RecordShedding(long nowMs) => _slowSinceMs = nowMs - MaxHiccupMs;
 
     public void Begin(int cost, long nowMs) => Change(cost, nowMs);

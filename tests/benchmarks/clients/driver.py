@@ -60,7 +60,7 @@ class Measurement:
 
     def _count_for(self, seconds):
         """A multiple of 20 keeps all slots busy until the end, and two jobs per group make the order matter."""
-        return max(MIN_COUNT, 2 * self._load.groups, 20 * round(self._rate * seconds / 20))
+        return max(MIN_COUNT, max(2, self._load.batch) * self._load.groups, 20 * round(self._rate * seconds / 20))
 
     def add_quick_round(self):
         self._record(MIN_COUNT)
@@ -108,7 +108,7 @@ def measure(row, columns, measurements, options):
         if column not in (OURS, EARLIER, *row.peers):
             continue
         load = row.load.for_peer() if column in BOTH else row.load
-        if column == EARLIER:
+        if column == EARLIER and not load.connections:
             load = replace(load, batch=0)
         measurement = measurements.setdefault((load, column, setup), Measurement(load, contenders[load.client]))
         if not measurement.figures or column in row.targets(options.earlier, PLAIN):

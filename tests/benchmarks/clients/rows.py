@@ -26,6 +26,7 @@ class Load:
     groups: int = 0
     limit: int = 0
     batch: int = 0  # The size of an ordered batch. The peer and an earlier commit handle one job at a time instead.
+    connections: int = 0  # Calls for batches share this many database connections. An earlier commit then has batches too.
     is_cloud: bool = False
 
     @property
@@ -45,6 +46,7 @@ class Load:
             self.groups and ("ordered by one group" if self.groups == 1 else f"{self.groups:,} groups"),
             self.limit and ("ordered by a limit of 1" if self.limit == 1 else f"limit of {self.limit}"),
             self.batch and f"batches of {self.batch}",
+            self.connections and f"{self.connections} connections",
             self.handler_ms and f"handlers of {self.handler_ms} ms",
             self.jobs_per_second and f"{self.jobs_per_second} jobs/s",
             self.payload_bytes and f"{self.payload_bytes // 1000} KB",
@@ -55,7 +57,7 @@ class Load:
     @property
     def arguments(self):
         """The optional fields of the command for the contender's program."""
-        names = "concurrency", "workers", "handler_ms", "payload_bytes", "jobs_per_second", "limit", "batch"
+        names = "concurrency", "workers", "handler_ms", "payload_bytes", "jobs_per_second", "limit", "batch", "connections"
         return {name: value for name in names if (value := getattr(self, name))}
 
     def for_peer(self):
@@ -72,6 +74,7 @@ class Row:
     peer_target: float | None = None
     in_every_round: bool = False  # Applies peer_target to each round instead of the medians.
     baseline_target: float | None = None
+    baseline_commit: str = BASELINE_COMMIT
     is_checked: bool = True
 
     def targets(self, earlier_commit, setup):
@@ -79,10 +82,12 @@ class Row:
         targets = {ALWAYS: self.peer_target} if self.peer_target and setup == PLAIN else {}
         if earlier_commit and self.is_checked:
             targets[EARLIER] = 1 / 0.9 if self.load.is_latency else 0.9
-            if self.baseline_target and earlier_commit.startswith(BASELINE_COMMIT):
+            if self.baseline_target and earlier_commit.startswith(self.baseline_commit):
                 targets[EARLIER] = self.baseline_target
         return targets
 
+
+SHARED_DATABASE = Load(TYPESCRIPT, "drain", 100, batch=100, connections=4, handler_ms=5)
 
 ROWS = [
     Row(Load(TYPESCRIPT, "drain", 10), BOTH, peer_target=1.5, in_every_round=True),
@@ -94,6 +99,8 @@ ROWS = [
     Row(Load(TYPESCRIPT, "drain", 10, limit=1), baseline_target=1.5),
     Row(Load(TYPESCRIPT, "drain", 10, groups=1), baseline_target=1.5),
     *(Row(Load(TYPESCRIPT, "drain", size, groups=1, batch=size), peer_target=1.5) for size in (10, 100)),
+    Row(replace(SHARED_DATABASE, groups=200), peers=(), baseline_target=4, baseline_commit="e3e8219e"),
+    Row(replace(SHARED_DATABASE, groups=1), peers=()),
     Row(Load(TYPESCRIPT, "enqueue"), BOTH),
     Row(Load(TYPESCRIPT, "latency", 10), BOTH),
     Row(Load(TYPESCRIPT, "latency", 10, is_cloud=True), baseline_target=0.8),

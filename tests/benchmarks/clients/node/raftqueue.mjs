@@ -10,7 +10,7 @@ await serve({
   enqueue: (queue, payload) => clientOf(0).enqueue(queue, { type: "bench", payload }),
   work(queue, concurrency, handle, index = 0, batch = 0) {
     const stop = new AbortController();
-    const handleAll = async (jobs) => jobs.forEach((job) => handle(job.payload));
+    const handleAll = (jobs) => handle(jobs.map((job) => job.payload));
     const handlers = {
       bench: batch ? batchHandler(handleAll, { maxSize: batch, ordered: true }) : async (job) => handle(job.payload),
     };

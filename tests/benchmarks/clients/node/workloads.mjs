@@ -39,7 +39,7 @@ function ownCpuSeconds() {
   return (user + system) / 1e6;
 }
 
-async function drain(system, { queue, count, concurrency, batch, limit, workers = 1, handler_ms: handlerMs }) {
+async function drain(system, { queue, count, concurrency, batch, connections, limit, workers = 1, handler_ms: handlerMs }) {
   await system.fill?.(queue, count, limit);
   const [seen, cpuBefore] = [new Set(), ownCpuSeconds()];
   let startedAt, stops;
@@ -52,7 +52,15 @@ async function drain(system, { queue, count, concurrency, batch, limit, workers 
       startedAt ??= performance.now();
       return handlerMs ? sleep(handlerMs, number).then(end) : end(number);
     };
-    stops = Array.from({ length: workers }, (_, index) => system.work(queue, concurrency, handle, index, batch));
+    const pool = Array.from({ length: connections ?? 0 }, () => Promise.resolve());
+    const handleBatch = async (payloads) => {
+      if (!connections) return payloads.forEach(handle);
+      startedAt ??= performance.now();
+      pool.push(pool.shift().then(() => sleep(handlerMs)));
+      await pool.at(-1);
+      for (const { number } of payloads) end(number);
+    };
+    stops = Array.from({ length: workers }, (_, index) => system.work(queue, concurrency, batch ? handleBatch : handle, index, batch));
   });
   const confirmedAt = Math.max(...(await Promise.all(stops.map((stop) => stop(count)))));
   return { seconds: (confirmedAt - startedAt) / 1000, cpuSeconds: ownCpuSeconds() - cpuBefore };

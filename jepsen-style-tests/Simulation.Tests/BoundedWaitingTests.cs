@@ -27,6 +27,7 @@ public sealed class BoundedWaitingTests
     public void RivalsWithAsManyLimitsStarveAJobOnlyInVersion2(int shards) =>
         AssertCorrected(
             "younger jobs used each",
+            version: 2,
             shards,
             new(0, 0, [0, 3]),
             new(0, 0, [1, 2]),
@@ -41,11 +42,27 @@ public sealed class BoundedWaitingTests
     public void AReservationBlocksAHigherPriorityOnlyInVersion2(int shards, int urgentQueue) =>
         AssertCorrected(
             "beside idle permits",
+            version: 2,
             shards,
             new(0, 0, [0], Count: 1, DurationMs: 90_000),
             new(0, 0, [0, 2], 6_000, Count: 1),
             new(0, 0, [2], 8_000),
             new(urgentQueue, 9, [2], 20_000, Count: 5)
+        );
+
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData(1)]
+    [InlineData(4)]
+    public void ARivalWithFewerLimitsStopsOtherCustomersOnlyInVersion3(int shards) =>
+        AssertCorrected(
+            "beside idle permits",
+            version: 3,
+            shards,
+            new(0, 0, [0], Count: 1, DurationMs: 90_000),
+            new(0, 0, [0, 2], 6_000, Count: 1),
+            new(0, 0, [2], 8_000, Count: 1),
+            new(0, 0, [1, 2], 20_000, Count: 5)
         );
 
     [Fact]
@@ -126,7 +143,7 @@ public sealed class BoundedWaitingTests
         Assert.Equal(isAllowed ? null : typeof(PropertyViolatedException), violation?.GetType());
     }
 
-    private static void AssertCorrected(string violation, int shards, params WaitingCase.JobKind[] kinds)
+    private static void AssertCorrected(string violation, byte version, int shards, params WaitingCase.JobKind[] kinds)
     {
         var worker = new WaitingCase.Worker([0], Slots: 5, WaitMs: 20_000, PauseMs: 0, CarriesAcks: false);
         WaitingCase.NamedLimit[] limits =
@@ -145,7 +162,7 @@ public sealed class BoundedWaitingTests
             [worker, worker with { Queues = [1] }],
             HasGroups: false
         );
-        using (var previous = new WaitingRun(waiting, clusterVersion: 2))
+        using (var previous = new WaitingRun(waiting, version))
             Assert.Contains(
                 violation,
                 Assert.Throws<PropertyViolatedException>(previous.Execute).Message,

@@ -204,7 +204,8 @@ public interface IRaftQueueClient
     /// Makes a dead, cancelled or succeeded job ready again and resets its attempt count. Returns null if the job does not exist.
     /// </summary>
     /// <exception cref="RaftQueueException">
-    /// The job is not finished (<c>wrong_state</c>), or another job now holds its unique key (<c>unique_conflict</c>).
+    /// The job is not finished, or has succeeded and has messages (<c>wrong_state</c>); or another job now holds its unique key
+    /// (<c>unique_conflict</c>).
     /// </exception>
     Task<JobInfo?> RetryAsync(string id, CancellationToken cancellationToken = default);
 

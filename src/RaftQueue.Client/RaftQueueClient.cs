@@ -77,6 +77,16 @@ public sealed partial class RaftQueueClient : IRaftQueueClient, IDisposable
             cancellationToken
         );
 
+    /// <summary>
+    /// Preview. Like <see cref="RetryAsync"/>, but also accepts a job that has succeeded and has messages. A dead or cancelled
+    /// job can only keep its messages.
+    /// </summary>
+    public Task<JobInfo?> RetryWithMessagesAsync(
+        string id,
+        MessageHandling messages,
+        CancellationToken cancellationToken = default
+    ) => SendRetryAsync(id, new RetryRequest(Force: false, Messages: messages), ifVersion: null, cancellationToken);
+
     /// <summary>Retries a job without waiting for cancelled dependencies, if it runs after their failure.</summary>
     internal Task<JobInfo?> ForceRetryAsync(string id) => SendRetryAsync(id, new RetryRequest(Force: true), ifVersion: null);
 
@@ -84,7 +94,12 @@ public sealed partial class RaftQueueClient : IRaftQueueClient, IDisposable
     internal Task<JobInfo?> RetryWithStateAsync(JobInfo job, JsonText state) =>
         SendRetryAsync(job.Id, new RetryRequest(Force: false, state), job.Version);
 
-    private Task<JobInfo?> SendRetryAsync(string id, RetryRequest body, long? ifVersion) =>
+    private Task<JobInfo?> SendRetryAsync(
+        string id,
+        RetryRequest body,
+        long? ifVersion,
+        CancellationToken cancellationToken = default
+    ) =>
         _api.FindAsync(
             Post(JobPath(id) + "/retry", body, ClientJson.Default.RetryRequest, NewKey()) with
             {
@@ -92,6 +107,6 @@ public sealed partial class RaftQueueClient : IRaftQueueClient, IDisposable
             },
             "job_not_found",
             ClientJson.Default.JobInfo,
-            CancellationToken.None
+            cancellationToken
         );
 }

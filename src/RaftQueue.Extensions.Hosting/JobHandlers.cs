@@ -85,6 +85,8 @@ internal sealed class JobHandlers
         : _byType.Keys.Where(type => _byType[type].IsOrdered).ToArray() is [_, ..] types ? types
         : null;
 
+    public int? OrderedBatchSize => _registrations.Where(handler => handler.IsOrdered).Max(handler => (int?)handler.BatchSize);
+
     public int MaxBatchSize => _registrations.Max(handler => handler.BatchSize);
 
     /// <summary>The number of jobs that fill one batch of every batch handler.</summary>

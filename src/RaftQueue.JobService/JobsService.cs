@@ -118,8 +118,9 @@ public sealed class JobsService(Node node)
         long? ifVersion,
         IdempotencyKey? key,
         bool force = false,
-        byte[]? resumeState = null
-    ) => CancelOrRetryAsync(caller, CommandType.Retry, id, ifVersion, key, force, resumeState);
+        byte[]? resumeState = null,
+        MessageChoice messages = default
+    ) => CancelOrRetryAsync(caller, CommandType.Retry, id, ifVersion, key, force, resumeState, messages);
 
     public async Task<JobOutcome> ChangeAsync(Caller caller, JobChange change)
     {
@@ -139,7 +140,8 @@ public sealed class JobsService(Node node)
         long? ifVersion,
         IdempotencyKey? key,
         bool force,
-        byte[]? resumeState = null
+        byte[]? resumeState = null,
+        MessageChoice messages = default
     )
     {
         if (resumeState is not null)
@@ -151,7 +153,8 @@ public sealed class JobsService(Node node)
             id,
             ifVersion,
             force,
-            resumeState
+            resumeState,
+            messages
         );
         return new(await node.SubmitAsync(caller, id.Shard, type, body).ConfigureAwait(false));
     }

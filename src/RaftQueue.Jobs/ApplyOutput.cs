@@ -80,6 +80,12 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>The queue name of each succeeded job that was removed early. The arrays must not be modified.</summary>
     public List<byte[]> RemovedHistory { get; } = [];
 
+    /// <summary>
+    /// The queues in which a job was a duplicate under a <c>uniqueBy</c> key for which none of the pointers existed. The arrays
+    /// must not be modified.
+    /// </summary>
+    public HashSet<(byte[] Queue, UniquePointers Pointers)> MergedWithoutKey { get; } = [];
+
     /// <summary>The encoded results, except for large ones.</summary>
     public PooledBuffer Buffer { get; } = new(64 * 1024, MaxResultBytes);
 
@@ -192,6 +198,7 @@ public sealed class ApplyOutput : IDisposable
         OverfullVerdicts.Clear();
         DeferredItems = 0;
         RemovedHistory.Clear();
+        MergedWithoutKey.Clear();
         Buffer.Clear(MaxRetainedBytes);
         Grants.Clear();
         Permits.Clear();

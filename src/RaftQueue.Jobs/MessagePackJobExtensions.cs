@@ -82,6 +82,15 @@ internal static class MessagePackJobExtensions
         return Enum.IsDefined(value);
     }
 
+    /// <summary>Earlier cluster versions skip this field, so a malformed value does not invalidate the command.</summary>
+    public static bool TryReadMessageChoice(this scoped ref MessagePackReader reader, out MessageChoice choice)
+    {
+        bool isRead = reader.TryReadRaw(out ReadOnlySpan<byte> encoded);
+        var value = new MessagePackReader(encoded);
+        choice = value.TryReadEnum(out MessageChoice given) ? given : MessageChoice.None;
+        return isRead;
+    }
+
     public static bool TryReadInt32OrNil(this scoped ref MessagePackReader reader, int min, int max, out int? value)
     {
         value = null;

@@ -44,6 +44,53 @@ public sealed class ScheduleTests : IDisposable
         Assert.All(_fired, fired => Assert.Equal(Start + (205 * Minute), fired.CreatedAt));
     }
 
+    /// <summary>The timer fires late for the first occurrence, and the third day has 23 hours.</summary>
+    [Theory]
+    [InlineData(3, 24, "24 71 95")]
+    [InlineData(4, 24, "24 48 71 95")]
+    [InlineData(4, 25, "24 48 95")]
+    [InlineData(4, 47, "24 71")]
+    public void AWindowOfOnePeriodDropsNoRun(byte version, int windowHours, string expected)
+    {
+        const long Hour = 60 * Minute;
+        _shard.ClusterVersion = version;
+        var job = new PlainJob
+        {
+            Key = "report",
+            Until = UniqueUntil.Window,
+            WindowMs = windowHours * Hour,
+        };
+        Put(new PlainSchedule { Cron = "0 5 * * *", Job = job });
+        long[] times = [Start + (24 * Hour), Start + (48 * Hour), Start + (71 * Hour), Start + (95 * Hour)];
+        ProposeTimes(Start, [.. times, Start + (119 * Hour)]);
+        foreach (long time in times)
+            Advance(time - _shard.Now + (time == times[0] ? 5 : 0));
+        Assert.Equal(expected, string.Join(' ', _fired.Select(fired => (fired.ScheduledFor - Start) / Hour)));
+    }
+
+    [Theory]
+    [InlineData(3, ConflictChoice.Return, false, false)]
+    [InlineData(3, ConflictChoice.Reject, true, true)]
+    [InlineData(4, ConflictChoice.Return, true, false)]
+    [InlineData(4, ConflictChoice.Reject, true, false)]
+    [InlineData(4, ConflictChoice.Replace, false, false)]
+    public void ADuplicateIsShownAndIsNotOverdue(byte version, ConflictChoice choice, bool isShown, bool isOverdue)
+    {
+        _shard.ClusterVersion = version;
+        var schedule = new PlainSchedule
+        {
+            EveryMs = Minute,
+            Job = new() { Key = "report", OnConflict = choice },
+        };
+        Put(schedule);
+        ProposeTimes(Start, Times(1, 16, Minute));
+        Advance(Minute);
+        Advance(Minute);
+        Assert.Equal(isOverdue, _shard.Store.ScheduleOverdueSinceMs <= _shard.Now);
+        string view = _shard.Run(CommandType.PutSchedule, Bodies.PutSchedule("s", schedule));
+        Assert.Equal(isShown, view.Contains($"error {_shard.Now} UniqueConflict", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void AReplacingScheduleRunsWhileTheQueuesLatencyExceedsItsPeriod()
     {
@@ -187,15 +234,12 @@ public sealed class ScheduleTests : IDisposable
     [InlineData(false)]
     public void AScheduleIsOverdueFromItsFirstSkippedRunUntilItsNextJob(bool skipsOverlap)
     {
-        PlainJob job = skipsOverlap ? new PlainJob() : new PlainJob { Key = "k", OnConflict = ConflictChoice.Reject };
-        Put(
-            new PlainSchedule
-            {
-                EveryMs = Minute,
-                SkipsOverlap = skipsOverlap,
-                Job = job,
-            }
-        );
+        Put(new PlainSchedule { EveryMs = Minute, SkipsOverlap = skipsOverlap });
+        if (!skipsOverlap)
+            _shard.Run(
+                CommandType.PutQueue,
+                Bodies.PutQueue("a", replaceAll: true, new SettingsPatch { Limits = [("maxJobs", 1L)] }.Write)
+            );
         ProposeTimes(Start, Times(1, 16, Minute));
         Advance(Minute);
         Assert.Equal(long.MaxValue, _shard.Store.ScheduleOverdueSinceMs);

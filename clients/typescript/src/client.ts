@@ -116,10 +116,11 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
    * Runs a dead, cancelled or succeeded job again with all of its attempts, and returns it. The jobs that ended because of it are
    * retried too.
    *
-   * @throws `RequestFailedError` with the code `job_not_found`, or `wrong_state` if the job is not in such a state.
+   * @throws `RequestFailedError` with the code `job_not_found`, or `wrong_state` if the job is not in such a state. A succeeded
+   * job that has messages needs `messages` (preview): with `"keep"`, its handler receives them again.
    */
-  async retryJob(id: string, options: WriteOptions = {}): Promise<Job> {
-    return decodePayload(await this.#post<Job>(`${jobPath(id)}/retry`, options));
+  async retryJob(id: string, { messages, ...options }: WriteOptions & { messages?: "keep" | "delete" } = {}): Promise<Job> {
+    return decodePayload(await this.#post<Job>(`${jobPath(id)}/retry`, options, JSON.stringify({ messages })));
   }
 
   /**

@@ -151,6 +151,9 @@ public sealed class Operation
 
     public IReadOnlyList<string>? OrderedBatchTypes { get; set; }
 
+    /// <summary>How many consecutive jobs a group may get before the next group, or 0 if the groups alternate.</summary>
+    public int OrderedBatchSize { get; set; }
+
     public long WaitMs { get; init; }
 
     public long? IfVersion { get; init; }
@@ -374,6 +377,7 @@ public sealed class Operation
             Prefetch = Prefetch,
             PullAheadMs = PullAheadMs,
             OrderedBatchTypes = OrderedBatchTypes,
+            OrderedBatchSize = OrderedBatchSize,
             WaitMs = WaitMs,
             IfVersion = IfVersion,
             Action = Action,

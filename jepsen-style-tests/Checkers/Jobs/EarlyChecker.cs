@@ -64,12 +64,24 @@ public static class EarlyChecker
 
         foreach (Operation call in Endings(record, job))
         {
-            if (call.Kind == OperationKind.Ack)
+            if (call.Kind == OperationKind.Ack || (call.Kind == OperationKind.Nack && FollowsUnfinishedMember(record, job, call)))
                 continue;
             if ((call.DelayMs ?? BackOff(record, job, call)) is { } delay)
                 yield return (call, delay);
         }
     }
+
+    /// <summary>Returns whether a job's ordered batch has an earlier job that was not acked before the nack.</summary>
+    private static bool FollowsUnfinishedMember(RunRecord record, JobId job, Operation nack) =>
+        record
+            .GrantsByJob[job.Key()]
+            .Where(own => own.Grant.Fence == nack.Fence && own is { Call.OrderedBatchTypes: not null, Grant.Group: not null })
+            .SelectMany(own => own.Call.Grants.Where(other => other.Fence < own.Grant.Fence && other.Group == own.Grant.Group))
+            .Any(earlier =>
+                !record
+                    .CallsByJob[earlier.Job.Key()]
+                    .Any(call => call is { Kind: OperationKind.Ack, TokenAccepted: true } && call.Index < nack.Index)
+            );
 
     /// <summary>
     /// Returns the calls that set an absolute due time for the job, each with that time (cluster time, Unix ms).

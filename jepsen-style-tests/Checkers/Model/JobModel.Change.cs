@@ -40,7 +40,7 @@ public sealed partial class JobModel
                 + $"{(job.EndedBy == Expiry ? "expired " : job.WasRequeued ? "returned " : job.Retrying ? "retried " : "")}"
                 + $"{job.State}{(isTimed ? " and its time" : "")}"
         );
-        CoverLongJob(job, "change");
+        Coverage.AddLongJob(job, "change");
         job.Version++;
         if (fields.HasFlag(ChangedFields.Payload))
             StartOverIfChanged(job, given, job.Spec.Type, "a new payload");

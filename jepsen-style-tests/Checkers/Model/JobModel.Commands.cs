@@ -79,7 +79,8 @@ public sealed partial class JobModel
         long pullAhead,
         (Int128 Key, Int128 Body)? key,
         int prefetch = 0,
-        string[]? orderedBatchTypes = null
+        string[]? orderedBatchTypes = null,
+        int orderedBatchSize = 0
     )
     {
         Last = new ModelEffect();
@@ -94,7 +95,11 @@ public sealed partial class JobModel
             return response;
         if (key is not null && WasGranted)
             return Head(ResultCode.DuplicateRequest);
-        var request = new ModelLease(max, prefetch, leaseMs, worker);
+        var request = new ModelLease(max, prefetch, leaseMs, worker)
+        {
+            OrderedTypes = Gates.HasOrderedBatches ? orderedBatchTypes ?? [] : [],
+            BatchSize = Gates.HasOrderedBatchSize ? orderedBatchSize : 0,
+        };
         List<ModelJob> granted = request.Granted;
         int overdueBudget = MaxTimersPerEntry;
         _claimBudget = Math.Max(max, 32);
@@ -104,8 +109,8 @@ public sealed partial class JobModel
                 GrantReady(queue, request, ref overdueBudget);
         }
 
-        if (orderedBatchTypes is not null && Gates.HasOrderedBatches)
-            GrantSuccessors(request, orderedBatchTypes);
+        if (request.BatchSize == 0)
+            GrantSuccessors(request);
         bool nothingDue = granted.Count == 0;
         foreach (string name in names)
         {
@@ -150,19 +155,11 @@ public sealed partial class JobModel
             if (!request.TryAdd(job))
                 continue;
             if (request.Granted.Count > request.MaxJobs)
-                CoverPrefetch(job);
+                Coverage.AddPrefetch(job);
             Grant(job, request.LeaseMs, request.Worker);
+            if (request.BatchSize > 0)
+                GrantSuccessors(request);
         }
-    }
-
-    private void CoverPrefetch(ModelJob job)
-    {
-        Coverage.Add("prefetch");
-        if (job.AnyGroup is not null)
-            Coverage.Add("prefetch with a group");
-        if (job.Spec.TimeoutMs is not null)
-            Coverage.Add("prefetch with a timeout");
-        CoverLongJob(job, "prefetch");
     }
 
     private void GrantAhead(ModelQueue queue, ModelLease request, long until, ref int overdueBudget)
@@ -308,7 +305,7 @@ public sealed partial class JobModel
         job.Queue.Rate?.Take(Now);
         AwaitPermit(job.Queue);
         OnJobChanged(job);
-        CoverLongJob(job, "lease");
+        Coverage.AddLongJob(job, "lease");
         Last.Granted.Add(job);
         Granted?.Invoke(job);
     }
@@ -396,7 +393,7 @@ public sealed partial class JobModel
             return false;
         if (ModelReplacements.AddedBy(spec, Resolve(spec.DependsOn), holder) is not { } added)
             return false;
-        CoverLongJob(holder, "replacement");
+        Coverage.AddLongJob(holder, "replacement");
         StartOverIfChanged(holder, spec, (string?)holder.Queue.Settings.Complete(spec.Content)["type"], "a replacement");
         JobState? end = Depend(holder, added, spec.RunsAfterFailure);
         long runAt = RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs"));

@@ -103,7 +103,7 @@ public sealed partial class JobModel
         ModelJob job = CreateCopy(queue, letter.Job);
         _firing = firing;
         job.Reason = letter.Reason;
-        CoverLongJob(job, "dead letter");
+        Coverage.AddLongJob(job, "dead letter");
         job.Origin = letter.Origin;
         job.DiedIn = letter.DiedIn;
         job.Log = letter.Log;

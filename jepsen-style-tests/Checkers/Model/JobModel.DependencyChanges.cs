@@ -145,7 +145,7 @@ public sealed partial class JobModel
             bool wasRetried = hadFailed && dependency.Status is DependencyStatus.Pending or DependencyStatus.Succeeded;
             if (wasRetried && job is { EndedByDependency: true, DependsOnRejection: false })
             {
-                CoverLongJob(job, "revival");
+                Coverage.AddLongJob(job, "revival");
                 Coverage.Add(
                     MakeReadyAgain(job) == ResultCode.Ok
                         ? "jobs that were retried with their dependency"
@@ -164,7 +164,7 @@ public sealed partial class JobModel
         else if (end is { } state)
         {
             Finish(job, state, JobReason.Dependency);
-            CoverLongJob(job, "failed dependency");
+            Coverage.AddLongJob(job, "failed dependency");
             Coverage.Add("jobs that ended because a dependency failed");
         }
         else if (job.Unmet.Count == 0)
@@ -183,7 +183,7 @@ public sealed partial class JobModel
         bool keptGroupSlot = job.HasGroupSlot;
         WaitUntil(job, Math.Max(job.RunAt, Now), retry: false);
         job.IsReleasedHead = keptGroupSlot;
-        CoverLongJob(job, "unblocking");
+        Coverage.AddLongJob(job, "unblocking");
         OnJobChanged(job);
         Coverage.Add("jobs unblocked by their dependencies");
     }

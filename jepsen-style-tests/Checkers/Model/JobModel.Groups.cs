@@ -25,13 +25,17 @@ public sealed partial class JobModel
     /// <summary>Returns whether both the job's group and its limits allow it to start.</summary>
     private bool CouldStart(ModelJob job) => Groups.MayStart(job) && Limits.HavePermits(job);
 
-    private void GrantSuccessors(ModelLease request, string[] types)
+    private void GrantSuccessors(ModelLease request)
     {
-        foreach (ModelJob next in Groups.Successors(request, types, IsAvailable))
+        foreach (ModelJob next in Groups.Successors(request, IsAvailable))
             Grant(next, request.LeaseMs, request.Worker);
 
         bool IsAvailable(ModelJob job) =>
-            job.RunAt <= Now && !(job.DiesAt <= Now) && LeasesLeft(job.Queue) > 0 && !IsClaimed(job);
+            job.RunAt <= Now
+            && !(job.DiesAt <= Now)
+            && LeasesLeft(job.Queue) > 0
+            && !IsClaimed(job)
+            && !(request.BatchSize > 0 && NextReady(job.Queue)?.Priority > job.Priority);
     }
 
     /// <summary>Lets the member of an ordered batch wait at its former position. Returns false for any other job.</summary>

@@ -38,7 +38,7 @@ public sealed partial class JobModel
         if (operation.Action == BulkAction.MoveBack && operation.Caller?.MayUse(to) == false)
             return false;
         bool isTied = job.Dependencies.Count > 0 || job.HasDependents || (Gates.KeepsWaitingExternalJobs && job.AwaitsEvent);
-        if (to == job.Queue.Name || job.IsInTransit || isTied)
+        if (to == job.Queue.Name || job.IsInTransit || isTied || (Gates.KeepsFinishedExternalJobs && job.IsExternal))
             return false;
         if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues))
             return false;
@@ -76,7 +76,7 @@ public sealed partial class JobModel
         ModelQueue queue = Queue(move.Queue) ?? AddQueue(move.Queue);
         ModelJob created = CreateCopy(queue, move.Job);
         created.Origin = move.Origin;
-        CoverLongJob(created, "move");
+        Coverage.AddLongJob(created, "move");
         if (move.HasJoinedGroup && created.Group is not null && created.RunAt > Now)
         {
             created.JoinedGroupEarlyAt = Now;

@@ -287,7 +287,7 @@ public sealed partial class JobModel
         job.FinishedAt = null;
         job.Result = job.Progress = job.CompletedBy = null;
         DependencyRetried(job);
-        CoverLongJob(job, "retry");
+        Coverage.AddLongJob(job, "retry");
         Refresh(job, force);
         job.AwaitsDependencies = job.Unmet.Count > 0;
         if (job.AwaitsDependencies)

@@ -68,7 +68,7 @@ public sealed partial class JobModel
 
     /// <summary>
     /// Called after a job has taken its permits. If it took the last permit of a limit that an earlier job has claimed, permits
-    /// are reserved for the earlier job, provided that it needs more limits, or that later jobs exhausted all those it lacks.
+    /// are reserved for the earlier job, provided that later jobs exhausted all those it lacks. Earlier, more limits sufficed.
     /// </summary>
     private void RecordOvertaking(ModelJob job)
     {
@@ -86,7 +86,7 @@ public sealed partial class JobModel
                 .Job.AllLimits.Except(queue.LostLimits)
                 .Any(other => !Limits.HasPermit(other, claim.Job));
             bool anyRivalCounts = Gates.ReservesAgainstAllRivals && (queue.IsNomineeOvertaken || !waitsForEarlierJobs);
-            bool needsFewer = Limits.PermitsOf(job).Length < Limits.PermitsOf(claim.Job).Length;
+            bool needsFewer = !Gates.TreatsAllRivalsAlike && Limits.PermitsOf(job).Length < Limits.PermitsOf(claim.Job).Length;
             queue.IsOvertakenByFewerLimits |= needsFewer;
             if (!anyRivalCounts && !needsFewer)
                 continue;

@@ -164,7 +164,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
                 ExpireLease(job);
                 break;
             case Dies:
-                CoverLongJob(job, "expiry");
+                Coverage.AddLongJob(job, "expiry");
                 Finish(job, JobState.Dead, JobReason.Expired);
                 break;
             case BecomesDueAt:
@@ -290,6 +290,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     private void BackOff(ModelJob job, long? delayMs = null, long notBefore = 0)
     {
+        if (Gates.BacksOffOnlyFirstOfSequence && Groups.HasEarlierMember(job, _jobs.Values))
+            delayMs = 0;
         long runAt = Now + (delayMs ?? ModelBackOff.DelayMs(job.Retry, job.Sequence, job.Failures));
         bool isPostponed = notBefore > Now;
         WaitUntil(job, Math.Max(runAt, notBefore), retry: !isPostponed);

@@ -39,7 +39,8 @@ internal static class ClientCommands
                     Envelope(operation),
                     queues.Count,
                     operation.Prefetch,
-                    operation.OrderedBatchTypes
+                    operation.OrderedBatchTypes,
+                    operation.OrderedBatchSize
                 );
                 foreach (string queue in queues)
                     writer.WriteString(Encoding.UTF8.GetBytes(queue));
@@ -51,7 +52,8 @@ internal static class ClientCommands
                     operation.PullAheadMs,
                     maxBytes,
                     operation.Prefetch,
-                    operation.OrderedBatchTypes
+                    operation.OrderedBatchTypes,
+                    operation.OrderedBatchSize
                 );
             }
         );

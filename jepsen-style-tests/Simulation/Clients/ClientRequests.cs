@@ -308,6 +308,7 @@ internal sealed partial class ClientRequests(
             SpansShards = runs.Count > 1,
         };
         operation.OrderedBatchTypes = operation.PullAheadMs == 0 && _step.Number % 2 == 0 ? ["*"] : null;
+        operation.OrderedBatchSize = operation.OrderedBatchTypes is null ? 0 : 3 * (_step.Number % 4 / 2);
         int jobs = OneIn(6) ? MaxJobsPerLease : 1 + (int)_random.NextBelow(4);
         if (jobs < MaxJobsPerLease && OneIn(2))
             (jobs, operation.Prefetch) = (OneIn(2) ? 1 : jobs, 1 + (int)_random.NextBelow(8));

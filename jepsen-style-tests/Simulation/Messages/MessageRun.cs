@@ -12,7 +12,8 @@ namespace RaftQueue.Simulation;
 
 /// <summary>
 /// Checks P23: each order's handler receives its three messages once and in order, and no job waits although its message exists.
-/// The messages arrive early, late or twice, while workers and leaders are killed. The timeouts of the waits never pass.
+/// The messages arrive early, late or twice, while workers and leaders are killed and an operator edits the orders. The timeouts
+/// of the waits never pass.
 /// </summary>
 internal sealed class MessageRun(ulong seed) : IDisposable
 {
@@ -107,12 +108,30 @@ internal sealed class MessageRun(ulong seed) : IDisposable
                 );
                 Require.That(sent.Outcome.Code == ResultCode.Ok, $"P23: message {payload} to {id} was {sent.Outcome.Code}");
             }
+
+            if (_random.NextBelow(3) == 0)
+                await CallAsync(node => EditAsync(node, id, payload), _ => true);
         }
 
         Order order;
         while (!(order = await ReadAsync(id)).State.IsFinished())
             await PauseAsync(maxMs: 1_000);
         Require.That(order.Result == Payloads, $"P23: the {order.State} job {id} has received '{order.Result}'");
+        JobOutcome retry = await CallAsync(
+            node => new JobsService(node).RetryAsync(Caller.Anonymous, id, ifVersion: null, key: null),
+            result => result.Outcome is { Kind: OutcomeKind.Applied, Code: not ResultCode.DuplicateRequest }
+        );
+        Require.That(retry.Outcome.Code == ResultCode.HasMessages, $"P23: a plain retry of {id} was {retry.Outcome.Code}");
+    }
+
+    /// <summary>Changes the payload without asking for a deletion, so the messages must survive any outcome.</summary>
+    private async Task<JobOutcome> EditAsync(Node node, JobId id, char payload)
+    {
+        using var buffer = new PooledBuffer();
+        var choice = (MessageChoice)_random.NextBelow(2);
+        var values = new JobSpec { PayloadKind = PayloadKind.Json, Payload = [(byte)payload] };
+        var change = new JobChange(buffer, key: null, id, ifVersion: null, ChangedFields.Payload, values, choice);
+        return await new JobsService(node).ChangeAsync(Caller.Anonymous, change);
     }
 
     private async Task WorkAsync(string queue)

@@ -52,6 +52,7 @@ internal static class CallText
         Add(call.PullAheadMs > 0, $"up to {call.PullAheadMs} ms ahead");
         Add(call.WaitMs > 0, $"waiting {call.WaitMs} ms");
         Add(call.OrderedBatchTypes is not null, $"in ordered batches");
+        Add(call.OrderedBatchSize > 0, $"of {call.OrderedBatchSize}");
         Add(call.Prefetch > 0, $"prefetching {call.Prefetch}");
         Add(call.Dead, $"as dead");
         Add(call.Result is not null, $"result {call.Result}");

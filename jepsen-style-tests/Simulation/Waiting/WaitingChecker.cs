@@ -27,9 +27,7 @@ internal sealed class WaitingChecker(WaitingCase waiting)
     private readonly int[] _runningLong = new int[waiting.Limits.Length];
     private readonly long?[] _idleSinceMs = new long?[waiting.Kinds.Length];
 
-    /// <summary>
-    /// The kinds that have waited for earlier long jobs ever since they arrived, with no rival of fewer limits.
-    /// </summary>
+    /// <summary>The kinds that have waited for earlier long jobs ever since they arrived.</summary>
     private readonly HashSet<int> _mustNotReserve = [];
     private long _lastTurn = waiting.Kinds.Length;
 
@@ -74,8 +72,6 @@ internal sealed class WaitingChecker(WaitingCase waiting)
                 CheckTurns(job, started, nowMs);
             if (hasIdleWorker)
                 CheckSeveralLimits(other, kind, nowMs);
-            if (started.Limits.Length < job.Limits.Length && started.SharesLimitWith(job))
-                _mustNotReserve.Remove(other);
             if (other == kind || (started.Queue == job.Queue && (waiting.HasGroups || Precedes(kind, other))))
                 _idleSinceMs[other] = null;
         }

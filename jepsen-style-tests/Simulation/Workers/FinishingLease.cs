@@ -46,6 +46,7 @@ internal sealed record FinishingLease(
             WaitMs = Lease.WaitMs,
             PullAheadMs = Lease.PullAheadMs,
             OrderedBatchTypes = Lease.OrderedBatchTypes,
+            OrderedBatchSize = Lease.OrderedBatchSize,
             Worker = Utf8(Lease.Worker),
             Finish = batches,
             Key = key,
@@ -130,6 +131,7 @@ internal sealed record FinishingLease(
             DelayMs = Lease.DelayMs,
             PullAheadMs = Lease.PullAheadMs,
             OrderedBatchTypes = Lease.OrderedBatchTypes,
+            OrderedBatchSize = Lease.OrderedBatchSize,
             Worker = $"{Lease.Worker} (first attempt)",
             Request = Lease.Request,
         };

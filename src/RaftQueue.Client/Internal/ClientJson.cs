@@ -16,6 +16,7 @@ namespace RaftQueue.Client;
         typeof(SnakeCaseEnumConverter<UniqueUntil>),
         typeof(SnakeCaseEnumConverter<UniqueConflict>),
         typeof(SnakeCaseEnumConverter<DependencyFailureBehavior>),
+        typeof(SnakeCaseEnumConverter<MessageHandling>),
         typeof(SnakeCaseEnumConverter<Backoff>),
         typeof(SnakeCaseEnumConverter<QueueFullBehavior>),
         typeof(SnakeCaseEnumConverter<OperationState>),
@@ -154,7 +155,7 @@ internal sealed record Page(
 
 internal sealed record BulkRequest(JobFilter Filter, BulkAction Action, bool All, string? To = null);
 
-internal sealed record RetryRequest(bool Force, JsonText? ResumeState = null);
+internal sealed record RetryRequest(bool Force, JsonText? ResumeState = null, MessageHandling? Messages = null);
 
 internal sealed record CompleteRequest(JsonText? Result, string? Error);
 

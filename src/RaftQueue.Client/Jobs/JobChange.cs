@@ -44,6 +44,9 @@ public sealed record JobChange
     [JsonIgnore]
     public bool ClearResumeState { get; init; }
 
+    /// <summary>Preview. Required with a different payload if the job has messages.</summary>
+    public MessageHandling? Messages { get; init; }
+
     /// <summary>If set, the job is only changed if its <see cref="JobInfo.Version"/> has this value.</summary>
     [JsonIgnore]
     public long? IfVersion { get; init; }

@@ -42,6 +42,12 @@ public sealed record LeaseRequest([property: JsonConverter(typeof(QueuesConverte
     public IReadOnlyList<string>? OrderedBatchTypes { get; init; }
 
     /// <summary>
+    /// How many consecutive jobs a group gets before the next group, from 1 to 1,000. If null, the groups alternate job by job.
+    /// Requires <see cref="OrderedBatchTypes"/> and cluster version 4.
+    /// </summary>
+    public int? OrderedBatchSize { get; init; }
+
+    /// <summary>
     /// The acks, nacks and reschedules of the worker's finished jobs, if any. The server applies them before it leases new jobs.
     /// </summary>
     [JsonInclude]

@@ -82,7 +82,7 @@ public sealed class Worker
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(batchOptions);
         if (batchOptions.Ordered)
-            options = options with { OrderedBatchTypes = ["*"] };
+            options = options with { OrderedBatchTypes = ["*"], OrderedBatchSize = batchOptions.MaxSize };
         if (!options.HasConcurrency)
             return options with { Concurrency = Math.Max(options.Concurrency, batchOptions.MaxSize) };
         options.RequireRoomFor(batchOptions.MaxSize);

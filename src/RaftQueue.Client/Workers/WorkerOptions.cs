@@ -83,6 +83,9 @@ public sealed record WorkerOptions
     /// <summary>The job types of the ordered batch handlers, or null if there are none.</summary>
     internal IReadOnlyList<string>? OrderedBatchTypes { get; set; }
 
+    /// <summary>The largest size among the ordered batch handlers, or null if there are none.</summary>
+    internal int? OrderedBatchSize { get; set; }
+
     internal IWorkerThrottle? Throttle { get; set; }
 
     /// <summary>Overrides the interval between lease extensions, for tests that must not depend on the lease duration.</summary>

@@ -26,6 +26,7 @@ internal static class WorkerOptionsFactory
         {
             Queues = [handlers.Queue],
             OrderedBatchTypes = handlers.OrderedBatchTypes,
+            OrderedBatchSize = handlers.OrderedBatchSize,
             Concurrency = Agreed("Concurrency", each => each.Concurrency)
                 ?? Math.Max(WorkerOptions.DefaultConcurrency, handlers.TotalBatchSize),
             LeaseDuration = Agreed("LeaseDuration", each => each.LeaseDuration),

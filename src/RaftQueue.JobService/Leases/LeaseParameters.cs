@@ -34,6 +34,9 @@ public sealed class LeaseParameters
     /// <summary>The job types that may be leased in sequences, or null.</summary>
     public IReadOnlyList<string>? OrderedBatchTypes { get; init; }
 
+    /// <inheritdoc cref="LeaseCommand.OrderedBatchSize"/>
+    public int OrderedBatchSize { get; init; }
+
     public byte[] Worker { get; init; } = [];
 
     /// <summary>
@@ -102,9 +105,19 @@ public sealed class LeaseParameters
         int maxBytes
     )
     {
-        LeaseCommand.WriteStart(writer, envelope, end - start, Prefetch, OrderedBatchTypes);
+        LeaseCommand.WriteStart(writer, envelope, end - start, Prefetch, OrderedBatchTypes, OrderedBatchSize);
         for (int i = start; i < end; i++)
             writer.WriteString(queues[i].AsSpan());
-        LeaseCommand.WriteEnd(writer, MaxJobs, LeaseMs, Worker, PullAheadMs, maxBytes, Prefetch, OrderedBatchTypes);
+        LeaseCommand.WriteEnd(
+            writer,
+            MaxJobs,
+            LeaseMs,
+            Worker,
+            PullAheadMs,
+            maxBytes,
+            Prefetch,
+            OrderedBatchTypes,
+            OrderedBatchSize
+        );
     }
 }

@@ -16,7 +16,8 @@ public sealed class JobChange : EncodedRequest
         JobId id,
         long? ifVersion,
         ChangedFields fields,
-        scoped in JobSpec values
+        scoped in JobSpec values,
+        MessageChoice messages = default
     )
         : base(buffer)
     {
@@ -24,8 +25,9 @@ public sealed class JobChange : EncodedRequest
         SetsPayload = fields.HasFlag(ChangedFields.Payload);
         buffer.Clear();
         var writer = new MessagePackWriter(buffer);
-        ChangeCommand.WriteStart(writer, IdempotencyKey.EnvelopeOf(key), id, ifVersion, fields);
+        RecordWriter record = ChangeCommand.WriteStart(writer, IdempotencyKey.EnvelopeOf(key), id, ifVersion, fields);
         values.Write(writer);
+        ChangeCommand.WriteEnd(writer, record, messages);
     }
 
     internal JobId Id { get; }

@@ -42,9 +42,9 @@ public readonly record struct EnqueueOutcome(CommandOutcome Outcome, bool IsSing
     /// For <see cref="ResultCode.UniqueConflict"/> and <see cref="ResultCode.JobNotFound"/>, returns the index of each offending
     /// job with the key's holder or the missing dependency. The id is null if an earlier job of the batch holds the key.
     /// </summary>
-    public IReadOnlyList<(int Job, JobId? Other)> ReadRejections()
+    public IReadOnlyList<(int Job, JobId? Other, ResultCode Code)> ReadRejections()
     {
-        var jobs = new List<(int Job, JobId? Other)>();
+        var jobs = new List<(int, JobId?, ResultCode)>();
         if (
             !CommandResultReader.TryRead(Outcome.Result.Span, out CommandResultReader result)
             || !result.Body.TryOpenRows(out int count)
@@ -60,7 +60,7 @@ public readonly record struct EnqueueOutcome(CommandOutcome Outcome, bool IsSing
                 && Missing?.FindIndex(one => one.Job == row.JobIndex) is >= 0 and int at
             )
                 other = Missing[at].Id;
-            jobs.Add((row.JobIndex, other));
+            jobs.Add((row.JobIndex, other, row.Code));
         }
 
         return jobs;

@@ -3,8 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Cancels or retries one job: <c>[ envelope, slot, sequence, ifVersion|nil ; force, resumeState ]</c>. The envelope holds the
-/// idempotency key, and the slot and sequence number identify the job.
+/// Cancels or retries one job: <c>[ envelope, slot, sequence, ifVersion|nil ; force, resumeState, messages ]</c>. The envelope
+/// holds the idempotency key, and the slot and sequence number identify the job.
 /// </summary>
 public ref struct CancelOrRetryCommand
 {
@@ -26,13 +26,17 @@ public ref struct CancelOrRetryCommand
     /// <summary>For a retry, the JSON text that replaces the job's resume state. Empty to keep the state.</summary>
     public ReadOnlySpan<byte> ResumeState;
 
+    /// <summary>For the retry of a succeeded job, what happens to its messages.</summary>
+    public MessageChoice Messages;
+
     public static void Write(
         in MessagePackWriter writer,
         in CommandEnvelope envelope,
         in JobId id,
         long? ifVersion,
         bool force = false,
-        ReadOnlySpan<byte> resumeState = default
+        ReadOnlySpan<byte> resumeState = default,
+        MessageChoice messages = default
     )
     {
         RecordWriter record = envelope.WriteStart(writer, RequiredFields);
@@ -43,6 +47,8 @@ public ref struct CancelOrRetryCommand
             writer.WriteBool(true);
         if (record.BeginOptional(!resumeState.IsEmpty))
             writer.WriteBinary(resumeState);
+        if (record.BeginOptional(messages != MessageChoice.None))
+            writer.WriteInt64((byte)messages);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out CancelOrRetryCommand command)
@@ -57,6 +63,7 @@ public ref struct CancelOrRetryCommand
                 reader.TryReadAbsent(ref rest)
                 || reader.TryReadBinaryOrNil(JobLimits.MaxResumeStateBytes, out command.ResumeState)
             )
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadMessageChoice(out command.Messages))
             && reader.TryEndRecord(rest);
     }
 }

@@ -3,7 +3,7 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Updates some fields of one job: <c>[ envelope, slot, sequence, ifVersion|nil, fields, job ]</c>. Each field in
+/// Updates some fields of one job: <c>[ envelope, slot, sequence, ifVersion|nil, fields, job ; messages ]</c>. Each field in
 /// <see cref="Fields"/> gets the value that a new job with the spec <see cref="Job"/> would have, including the queue's defaults.
 /// </summary>
 public ref struct ChangeCommand
@@ -21,8 +21,11 @@ public ref struct ChangeCommand
     public ChangedFields Fields;
     public JobSpec Job;
 
-    /// <summary>Writes everything except the job, which the caller must write next.</summary>
-    public static void WriteStart(
+    /// <summary>What happens to the job's messages if it gets a different payload.</summary>
+    public MessageChoice Messages;
+
+    /// <summary>Writes the fields before the job. The caller must write the job, and then call <see cref="WriteEnd"/>.</summary>
+    public static RecordWriter WriteStart(
         in MessagePackWriter writer,
         in CommandEnvelope envelope,
         in JobId id,
@@ -30,11 +33,18 @@ public ref struct ChangeCommand
         ChangedFields fields
     )
     {
-        envelope.WriteStart(writer, RequiredFields);
+        RecordWriter record = envelope.WriteStart(writer, RequiredFields);
         writer.WriteInt64(id.Slot);
         writer.WriteUInt64(id.Sequence);
         writer.WriteInt64OrNil(ifVersion);
         writer.WriteInt64((byte)fields);
+        return record;
+    }
+
+    public static void WriteEnd(in MessagePackWriter writer, RecordWriter record, MessageChoice messages)
+    {
+        if (record.BeginOptional(messages != MessageChoice.None))
+            writer.WriteInt64((byte)messages);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out ChangeCommand command)
@@ -50,6 +60,8 @@ public ref struct ChangeCommand
         )
             return false;
         command.Fields = (ChangedFields)fields;
-        return JobSpec.TryRead(ref reader, out command.Job) && reader.TryEndRecord(rest);
+        return JobSpec.TryRead(ref reader, out command.Job)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadMessageChoice(out command.Messages))
+            && reader.TryEndRecord(rest);
     }
 }

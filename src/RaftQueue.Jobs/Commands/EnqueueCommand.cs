@@ -18,6 +18,9 @@ public ref struct EnqueueCommand
     /// <summary>Whether any job has <c>onConflict: reject</c>, so that a unique key conflict rejects the whole batch.</summary>
     public bool HasReject;
 
+    /// <summary>Whether any job has <c>onConflict: replace</c>.</summary>
+    public bool HasReplacement;
+
     /// <summary>See <see cref="JobSpec.IsRejectableReplacement"/>.</summary>
     public bool HasRejectableReplacement;
 
@@ -66,6 +69,7 @@ public ref struct EnqueueCommand
         {
             if (!JobSpec.TryRead(ref reader, out JobSpec job))
                 return false;
+            command.HasReplacement |= job.OnConflict == ConflictChoice.Replace;
             command.HasRejectableReplacement |= job.IsRejectableReplacement;
             command.HasReject |= job.OnConflict == ConflictChoice.Reject;
             command.HasNewWork |= !job.IsExternal || job.Parent is null;

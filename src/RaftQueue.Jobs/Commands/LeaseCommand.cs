@@ -4,8 +4,8 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// Leases jobs: <c>[ envelope, [ queue, … ], maxJobs, leaseMs|nil, worker|nil, pullAheadMs, maxBytes ; prefetch,
-/// [ orderedBatchType, … ] ]</c>. Queues are tried in strict order. <c>maxBytes</c> counts payloads, tags, headers and past
-/// attempts, but the first job is granted regardless of its size.
+/// [ orderedBatchType, … ], orderedBatchSize ]</c>. Queues are tried in strict order. <c>maxBytes</c> counts payloads, tags,
+/// headers and past attempts, but the first job is granted regardless of its size.
 /// </summary>
 public ref struct LeaseCommand
 {
@@ -33,6 +33,9 @@ public ref struct LeaseCommand
     /// </summary>
     public ReadOnlySpan<byte> OrderedBatchTypes;
 
+    /// <summary>How many consecutive jobs a group gets before the next group, or 0 if the groups alternate job by job.</summary>
+    public int OrderedBatchSize;
+
     /// <summary>
     /// Writes the start of the command. The caller must then write <paramref name="queueCount"/> strings and call
     /// <see cref="WriteEnd"/> with the same optional arguments.
@@ -42,14 +45,15 @@ public ref struct LeaseCommand
         in CommandEnvelope envelope,
         int queueCount,
         int prefetch = 0,
-        IReadOnlyList<string>? orderedBatchTypes = null
+        IReadOnlyList<string>? orderedBatchTypes = null,
+        int orderedBatchSize = 0
     )
     {
         envelope.WriteStart(
             writer,
             RequiredFields
                 + (
-                    orderedBatchTypes is not null ? 2
+                    orderedBatchTypes is not null ? (orderedBatchSize > 0 ? 3 : 2)
                     : prefetch > 0 ? 1
                     : 0
                 )
@@ -65,7 +69,8 @@ public ref struct LeaseCommand
         long pullAheadMs,
         long maxBytes,
         int prefetch = 0,
-        IReadOnlyList<string>? orderedBatchTypes = null
+        IReadOnlyList<string>? orderedBatchTypes = null,
+        int orderedBatchSize = 0
     )
     {
         writer.WriteInt64(maxJobs);
@@ -80,6 +85,8 @@ public ref struct LeaseCommand
         writer.WriteArrayHeader(orderedBatchTypes.Count);
         foreach (string type in orderedBatchTypes)
             writer.WriteString(type);
+        if (orderedBatchSize > 0)
+            writer.WriteInt64(orderedBatchSize);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out LeaseCommand command)
@@ -105,8 +112,14 @@ public ref struct LeaseCommand
             && reader.TryReadStringOrNil(JobLimits.MaxWorkerBytes, out command.Worker)
             && reader.TryReadDuration(out command.PullAheadMs)
             && reader.TryReadInt64(out command.MaxBytes)
-            && (reader.TryReadAbsent(ref rest) || TryReadPrefetch(ref reader, command.MaxJobs, out command.Prefetch))
+            && (
+                reader.TryReadAbsent(ref rest)
+                || TryReadHint(ref reader, JobLimits.MaxJobsPerLease - command.MaxJobs, out command.Prefetch)
+            )
             && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out command.OrderedBatchTypes))
+            && (
+                reader.TryReadAbsent(ref rest) || TryReadHint(ref reader, JobLimits.MaxJobsPerLease, out command.OrderedBatchSize)
+            )
             && reader.TryEndRecord(rest);
     }
 
@@ -125,12 +138,12 @@ public ref struct LeaseCommand
         return false;
     }
 
-    /// <summary>Prefetching is only a hint, so a malformed value does not invalidate the command.</summary>
-    private static bool TryReadPrefetch(scoped ref MessagePackReader reader, int maxJobs, out int prefetch)
+    /// <summary>Earlier cluster versions skip these numbers, so a malformed value does not invalidate the command.</summary>
+    private static bool TryReadHint(scoped ref MessagePackReader reader, int max, out int hint)
     {
         bool isRead = reader.TryReadRaw(out ReadOnlySpan<byte> encoded);
         var value = new MessagePackReader(encoded);
-        prefetch = value.TryReadInt32(out int count) ? Math.Clamp(count, 0, JobLimits.MaxJobsPerLease - maxJobs) : 0;
+        hint = value.TryReadInt32(out int count) ? Math.Clamp(count, 0, max) : 0;
         return isRead;
     }
 }

@@ -30,14 +30,16 @@ internal sealed partial class Enqueues(
     /// </summary>
     public long LastSlot { get; private set; }
 
+    /// <summary>Whether the most recently enqueued job was a duplicate that replaced nothing.</summary>
+    public bool WasLastDropped { get; private set; }
+
     /// <summary>The ids that <see cref="Add"/> and <see cref="Skip"/> have recorded since <see cref="EndList"/>.</summary>
     public List<JobId> Earlier => _earlier;
 
     /// <summary>Applies an enqueue command.</summary>
     /// <param name="body">An encoded <see cref="EnqueueCommand"/>.</param>
-    /// <param name="schedule">The name of the schedule that is firing, if any.</param>
-    /// <param name="scheduledForMs">The scheduled time of that run.</param>
-    public ResultCode Apply(ReadOnlySpan<byte> body, byte[]? schedule = null, long scheduledForMs = 0)
+    /// <param name="occurrence">The run of a schedule that enqueues the job, if any.</param>
+    public ResultCode Apply(ReadOnlySpan<byte> body, Occurrence? occurrence = null)
     {
         if (!EnqueueCommand.TryRead(body, out EnqueueCommand command))
             return ResultCode.InvalidCommand;
@@ -56,7 +58,7 @@ internal sealed partial class Enqueues(
             return full;
         if (command.HasDependencies && IsAnyMissing(command))
             return ResultCode.JobNotFound;
-        if (command.HasRejectableReplacement && schedule is null && HasReplacementConflict(command))
+        if (command.HasReplacement && occurrence is null && HasReplacementConflict(command))
             return ResultCode.UniqueConflict;
         if (CheckQuotas(queue, command) is not ResultCode.Ok and var exceeded)
             return exceeded;
@@ -68,12 +70,14 @@ internal sealed partial class Enqueues(
             writer.WriteRowsStart(command.Count);
         if (command.HasDependencies)
             PrepareDependencies(command);
-        ulong owner = schedule is null ? _state.Caller.Owner : 0;
+        ulong owner = occurrence is null ? _state.Caller.Owner : 0;
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-            Enqueue(queue, ref spec, schedule, scheduledForMs, owner, out bool isNew, out bool? replaced);
+            if (occurrence is { } run && _state.Gates.AlignsScheduleWindows)
+                spec.UniqueWindowMs = run.RemainingWindowMs(spec.UniqueWindowMs, _entry.Now);
+            Enqueue(queue, ref spec, occurrence?.Schedule, occurrence?.TimeMs ?? 0, owner, out bool isNew, out bool? replaced);
             if (_entry.NeedsResult)
                 WriteResult(writer, command.Single, isNew, replaced);
             if (command.HasDependencies)
@@ -147,6 +151,9 @@ internal sealed partial class Enqueues(
             spec.Error = Replacements.ConflictError;
         }
 
+        if (!isNew && spec.UniqueKey.IsEmpty && _derivedKey.LacksAllValues(spec))
+            _entry.Output.MergedWithoutKey.Add((queue.Name, queue.Settings.UniquePointers!));
+        WasLastDropped = !isNew && replaced != true;
         LastSlot = isNew ? Create(queue, spec, key, schedule, scheduledForMs, owner) : holder;
         _entry.MixOutcome((ulong)LastSlot);
     }
@@ -220,7 +227,7 @@ internal sealed partial class Enqueues(
                 if (pass == 0)
                     rejections++;
                 else if (_entry.NeedsResult)
-                    WriteRejection(writer, i, holder);
+                    WriteRejection(writer, i, holder, ResultCode.UniqueConflict);
             }
         }
 
@@ -269,25 +276,42 @@ internal sealed partial class Enqueues(
     /// </summary>
     private bool HasReplacementConflict(scoped in EnqueueCommand command)
     {
+        bool checksMessages = _state.Gates.ProtectsMessagesFromReplacement && !_state.Mailboxes.IsEmpty;
+        if (!command.HasRejectableReplacement && !checksMessages)
+            return false;
         var check = new ReplacementCheck(_state, this, current, dependents);
-        var rows = new List<(int Index, long Holder)>();
+        var rows = new List<(int Index, long Holder, ResultCode Code)>();
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-            if (!check.TryAdd(command.Queue, spec, freed: 0, out long holder))
-                rows.Add((i, holder));
+            if (command.HasRejectableReplacement && !check.TryAdd(command.Queue, spec, freed: 0, out long holder))
+                rows.Add((i, holder, ResultCode.UniqueConflict));
+            else if (checksMessages && FindHolderWithMessages(_queues.Find(command.Queue), spec) is not 0 and long recipient)
+                rows.Add((i, recipient, ResultCode.HasMessages));
         }
 
         if (rows.Count > 0 && _entry.NeedsResult)
         {
             var writer = new MessagePackWriter(_entry.Reply);
             writer.WriteRowsStart(rows.Count);
-            foreach ((int index, long holder) in rows)
-                WriteRejection(writer, index, holder);
+            foreach ((int index, long holder, ResultCode code) in rows)
+                WriteRejection(writer, index, holder, code);
         }
 
         return rows.Count > 0;
+    }
+
+    /// <summary>Returns the slot of the waiting job whose messages keep this job from replacing it, or 0.</summary>
+    private long FindHolderWithMessages(QueueState? queue, scoped JobSpec spec)
+    {
+        if (queue is null || spec.OnConflict != ConflictChoice.Replace)
+            return 0;
+        long holder = current.FindHolder(queue, KeyOf(queue, spec));
+        queue.Settings.Defaults.ApplyTo(ref spec, _content);
+        return holder != 0 && _jobs.Load(holder) is { WaitsToRun: true } job && _revisions.ProtectsMessages(job, spec)
+            ? holder
+            : 0;
     }
 
     private bool IsAnyForbidden(scoped in EnqueueCommand command)
@@ -329,11 +353,11 @@ internal sealed partial class Enqueues(
         return queue is not null && !key.IsEmpty && current.FindHolder(queue, key) != 0;
     }
 
-    private void WriteRejection(in MessagePackWriter writer, int index, long holder)
+    private void WriteRejection(in MessagePackWriter writer, int index, long holder, ResultCode code)
     {
         writer.WriteRecordHeader(RejectionRow.RequiredFields);
         writer.WriteInt64(index);
-        writer.WriteInt64((byte)ResultCode.UniqueConflict);
+        writer.WriteInt64((byte)code);
         if (holder == 0)
         {
             writer.WriteNil();

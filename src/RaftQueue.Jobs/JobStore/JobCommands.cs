@@ -26,6 +26,10 @@ internal sealed class JobCommands(
             return ResultCode.JobNotFound;
         if (command.IfVersion is { } version && version != _state.VersionOf(job))
             return ResultCode.VersionMismatch;
+        // Any other job continues where it stopped, so its state may refer to its messages.
+        bool deletesTooEarly = command.Messages == MessageChoice.Delete && job.State != JobState.Succeeded;
+        if (deletesTooEarly && _state.Gates.RequiresMessageChoice && _state.Mailboxes.HasMessages(job))
+            return ResultCode.HasMessages;
         if (type == CommandType.Cancel)
         {
             if (job.State is JobState.Succeeded or JobState.Dead)
@@ -42,7 +46,7 @@ internal sealed class JobCommands(
             if (!job.State.IsFinished())
                 return ResultCode.WrongState;
             ResultCode code = command.ResumeState.IsEmpty
-                ? TryRetry(queue, command.Slot, command.Sequence, command.Force)
+                ? TryRetry(queue, command.Slot, command.Sequence, command.Force, command.Messages)
                 : TryRetryWithState(queue, job, command);
             if (code != ResultCode.Ok)
                 return code;
@@ -67,7 +71,7 @@ internal sealed class JobCommands(
         long growth = command.ResumeState.Length - _jobs.Run.BlobsOf(job.Run).ResumeState.Length;
         ResultCode code = growth > 0 && _state.IsFull ? ResultCode.StateFull : _state.Admission.Check(queue.Name, growth);
         if (code == ResultCode.Ok)
-            code = TryRetry(queue, command.Slot, command.Sequence, command.Force);
+            code = TryRetry(queue, command.Slot, command.Sequence, command.Force, command.Messages);
         if (code != ResultCode.Ok)
             return code;
         job = _jobs.Load(command.Slot);
@@ -83,13 +87,15 @@ internal sealed class JobCommands(
     /// would run its work twice, or if a dependency can never be met. The job is blocked while a dependency is unmet.
     /// </summary>
     /// <param name="force">See <see cref="CancelOrRetryCommand.Force"/>.</param>
-    public ResultCode TryRetry(QueueState queue, long slot, ulong sequence, bool force = false)
+    public ResultCode TryRetry(QueueState queue, long slot, ulong sequence, bool force = false, MessageChoice messages = default)
     {
         JobRecord job = _jobs.Load(slot);
         RareFields rare = _jobs.Rare(job);
         bool acceptsLoss = force && new StoredDependencies(rare.DependsOn).ToleratesFailure;
         if (!rare.MovedTo.IsNone || (!acceptsLoss && _state.Dependencies.Unmet.Worst(sequence, out _) == UnmetDependency.Lost))
             return ResultCode.WrongState;
+        if (job.State == JobState.Succeeded && _state.Mailboxes.LacksChoice(job, messages))
+            return ResultCode.HasMessages;
         bool takesKey =
             !rare.UniqueKey.IsEmpty && !job.Has(JobFlags.KeyUntilWindow) && (!job.Has(JobFlags.KeyUntilLeased) || job.Fence == 0);
         if (takesKey)
@@ -112,7 +118,7 @@ internal sealed class JobCommands(
         if (job.State == JobState.Succeeded)
         {
             job.Runs++;
-            _state.Mailboxes.Delete(job);
+            _state.Mailboxes.StartOver(job, messages);
         }
 
         job.Attempt = 0;
@@ -167,7 +173,12 @@ internal sealed class JobCommands(
         using var content = new PooledBuffer();
         queue.Settings.Defaults.ApplyTo(ref spec, content);
         if (command.Fields.HasFlag(ChangedFields.Payload) && _revisions.MustStartOver(job, spec, comparesType: false))
-            _revisions.StartOver(queue, command.Slot, ref job);
+        {
+            if (_state.Mailboxes.LacksChoice(job, command.Messages))
+                return ResultCode.HasMessages;
+            _revisions.StartOver(queue, command.Slot, ref job, command.Messages);
+        }
+
         // A handler that starts over reads from the first message, which may already exist.
         if (command.Fields.HasFlag(ChangedFields.ResumeState))
             lifecycle.EndMessageWait(queue, command.Slot, ref job);

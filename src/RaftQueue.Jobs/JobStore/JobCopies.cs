@@ -11,7 +11,8 @@ internal static class JobCopies
         state.Jobs.Rare(job).DependsOn.IsEmpty
         && !state.Dependencies.HasDependents(job.Sequence)
         && !state.Mailboxes.Exists(job)
-        && !(state.Gates.KeepsWaitingExternalJobs && job.AwaitsEvent);
+        && !(state.Gates.KeepsWaitingExternalJobs && job.AwaitsEvent)
+        && !(state.Gates.KeepsFinishedExternalJobs && state.Jobs.Rare(job).IsExternal);
 
     /// <summary>
     /// Returns the job's parent and resume state, and the payload and options that the producer gave it, except for its due time

@@ -54,6 +54,8 @@ internal sealed class LeaseRequests(
     {
         if (!LeaseCommand.TryRead(body, out LeaseCommand command))
             return ResultCode.InvalidCommand;
+        if (!_state.Gates.HasOrderedBatchSize)
+            command.OrderedBatchSize = 0;
         GrantAll(command);
         if (Granted.Count > command.MaxJobs)
             _state.Prefetched.Add(Granted[0].Fence, Granted[command.MaxJobs].Fence, Granted[^1].Fence);
@@ -79,7 +81,7 @@ internal sealed class LeaseRequests(
         GrantFromAll(command, ref budget, isAhead: false);
         if (Granted.Count == 0 && command.PullAheadMs > 0)
             GrantFromAll(command, ref budget, isAhead: true);
-        else if (!command.OrderedBatchTypes.IsEmpty && _state.Gates.HasOrderedBatches)
+        else if (command is { OrderedBatchTypes.IsEmpty: false, OrderedBatchSize: 0 } && _state.Gates.HasOrderedBatches)
             GrantSuccessors(command, ref budget);
     }
 
@@ -87,21 +89,39 @@ internal sealed class LeaseRequests(
     private void GrantSuccessors(scoped in LeaseCommand command, scoped ref LeaseBudget budget)
     {
         int heads = Granted.Count;
-        for (int i = 0; i < Granted.Count && Granted.Count < command.MaxJobs && budget.Jobs > 0; i++)
-        {
-            JobRecord last = _jobs.Load(Granted[i].Slot);
-            QueueState queue = _queues.At(last.Queue);
-            if ((i < heads && !states.Sequences.MayBegin(queue, last, command)) || limits.LeasesLeft(queue) <= 0)
-                continue;
-            if (states.Sequences.SuccessorOf(queue, last) is not (> 0 and long slot))
-                continue;
-            JobRecord next = _jobs.Load(slot);
-            if (IsExpired(next) || current.IsClaimed(queue, slot, next) || !TryGrant(queue, slot, command, ref budget))
-                continue;
-            if (i < heads)
-                queue.Groups.KeepPosition(Granted[i].Slot, Groups.FirstTurn, _entry.Now);
-            queue.Groups.KeepPosition(slot, turn: next.Previous, sinceMs: next.Next);
-        }
+        for (int i = 0; i < Granted.Count; i++)
+            TryGrantSuccessor(Granted[i].Slot, isHead: i < heads, command, ref budget);
+    }
+
+    /// <summary>Extends the job that was granted last to a batch.</summary>
+    private void FillBatch(scoped in LeaseCommand command, scoped ref LeaseBudget budget)
+    {
+        int size = 1;
+        while (size < command.OrderedBatchSize && TryGrantSuccessor(Granted[^1].Slot, isHead: size == 1, command, ref budget))
+            size++;
+    }
+
+    private bool TryGrantSuccessor(long lastSlot, bool isHead, scoped in LeaseCommand command, scoped ref LeaseBudget budget)
+    {
+        if (Granted.Count >= command.MaxJobs || budget.Jobs <= 0)
+            return false;
+        JobRecord last = _jobs.Load(lastSlot);
+        QueueState queue = _queues.At(last.Queue);
+        if ((isHead && !states.Sequences.MayBegin(queue, last, command)) || limits.LeasesLeft(queue) <= 0)
+            return false;
+        if (states.Sequences.SuccessorOf(queue, last) is not (> 0 and long slot))
+            return false;
+        JobRecord next = _jobs.Load(slot);
+        // No ready job outranks the previous job of the batch, so only a lower priority needs the comparison.
+        bool mayBeOutranked = command.OrderedBatchSize > 0 && next.Priority < last.Priority;
+        if (mayBeOutranked && NextReady(queue, ref budget) is not 0 and long ready && _jobs.Load(ready).Priority > next.Priority)
+            return false;
+        if (IsExpired(next) || current.IsClaimed(queue, slot, next) || !TryGrant(queue, slot, command, ref budget))
+            return false;
+        if (isHead)
+            queue.Groups.KeepPosition(lastSlot, Groups.FirstTurn, _entry.Now);
+        queue.Groups.KeepPosition(slot, turn: next.Previous, sinceMs: next.Next);
+        return true;
     }
 
     private void GrantFromAll(scoped in LeaseCommand command, scoped ref LeaseBudget budget, bool isAhead)
@@ -140,8 +160,11 @@ internal sealed class LeaseRequests(
                 continue;
             }
 
+            int earlierGrants = Granted.Count;
             if (!TryGrant(queue, slot, command, ref budget))
                 return;
+            if (Granted.Count > earlierGrants)
+                FillBatch(command, ref budget);
         }
     }
 
@@ -196,7 +219,9 @@ internal sealed class LeaseRequests(
         JobRecord job = _jobs.Load(slot);
         if (IsExpired(job) || current.IsClaimed(queue, slot, job))
             return TryEnd(queue, slot, ref job, ref budget);
-        budget.MayPrefetch = budget.MayPrefetch && !_prefetch.EndsPrefetch(queue, job);
+        // A prefetched job would be a batch of its own, and would keep its group from a full one.
+        budget.MayPrefetch =
+            budget.MayPrefetch && !_prefetch.EndsPrefetch(queue, job) && !states.Sequences.IsFilledByGroup(job, command);
         if (Granted.Count >= command.MaxJobs && !(budget.MayPrefetch && _prefetch.MayWait(queue, job)))
         {
             // Later jobs must not overtake this one, so the request ends here.

@@ -12,8 +12,8 @@ internal sealed class Replacements(ShardState state, StateChanges states, JobLif
     /// <summary>
     /// Implements <c>onConflict: replace</c>: replaces the payload, content, priority and due time of the job that holds the
     /// unique key with those of the new job. The existing job also gets the new job's dependencies, because the new payload must
-    /// not run before them. Returns false if the existing job is leased, has finished, or cannot accept those dependencies.
-    /// The job keeps its position in its group if it is due now and gains no unmet dependency.
+    /// not run before them. Returns false if the existing job is leased, has finished, has messages, or cannot accept those
+    /// dependencies. The job keeps its position in its group if it is due now and gains no unmet dependency.
     /// </summary>
     public bool TryReplace(
         QueueState queue,
@@ -31,12 +31,14 @@ internal sealed class Replacements(ShardState state, StateChanges states, JobLif
         // A worker would receive the payload of the external job, which must never be leased.
         if (spec.IsExternal && !job.AwaitsEvent)
             return false;
+        if (_revisions.ProtectsMessages(job, spec))
+            return false;
         List<JobId>? added = spec.DependsOn.IsEmpty ? null : dependents.Resolve(spec.DependsOn, earlier);
         bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
         if (added is not null && !dependents.CanAdd(job, added, runsAfterFailure))
             return false;
         if (_revisions.MustStartOver(job, spec, comparesType: true))
-            _revisions.StartOver(queue, slot, ref job);
+            _revisions.StartOver(queue, slot, ref job, MessageChoice.None);
         JobState? end = null;
         byte[]? dependsOn = null;
         if (added is { Count: > 0 })

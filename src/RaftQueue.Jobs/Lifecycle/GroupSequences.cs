@@ -24,6 +24,30 @@ internal sealed class GroupSequences(ShardState state, JobGroups groups) : JobSt
         && command.AllowsSequenceOf(TypeOf(head))
         && queue.Groups.HasCapacity(groups.GroupOf(head), concurrency: 2); // A lowered setting can leave other slots in use.
 
+    /// <summary>Returns whether the request asks for a whole batch of the job's group.</summary>
+    public bool IsFilledByGroup(in JobRecord job, scoped in LeaseCommand command) =>
+        command.OrderedBatchSize > 1 && job.Has(JobFlags.Grouped) && command.AllowsSequenceOf(TypeOf(job));
+
+    /// <summary>Returns whether the job is a member that an unfinished member precedes.</summary>
+    public bool HasEarlierMember(QueueState queue, long slot, in JobRecord job)
+    {
+        if (!job.Has(JobFlags.Grouped) || !queue.Groups.TryGetPosition(slot, out TreeEntry own))
+            return false;
+        long group = groups.GroupOf(job);
+        if (Precedes(queue.Groups.FirstWaiting(group)))
+            return true;
+        for (TreeEntry at = default; queue.Groups.TryNextOf(group, ref at, waits: false); )
+        {
+            if (Precedes(at.Value))
+                return true;
+        }
+
+        return false;
+
+        bool Precedes(long other) =>
+            other != 0 && queue.Groups.TryGetPosition(other, out TreeEntry position) && position.Minor < own.Minor;
+    }
+
     /// <summary>Returns the slot of the job that may follow the last job of a sequence, or 0.</summary>
     public long SuccessorOf(QueueState queue, in JobRecord last)
     {

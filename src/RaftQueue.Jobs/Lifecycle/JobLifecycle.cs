@@ -251,10 +251,12 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
 
     /// <summary>
     /// Schedules the retry after a failed attempt, no earlier than <paramref name="notBeforeMs"/>. Without an explicit delay, the
-    /// job's backoff applies.
+    /// job's backoff applies. A job that waits for an earlier member of its ordered batch has neither.
     /// </summary>
     public void WaitForRetry(QueueState queue, long slot, ref JobRecord job, long? delayMs, long notBeforeMs = 0)
     {
+        if (_state.Gates.BacksOffOnlyFirstOfSequence && _states.Sequences.HasEarlierMember(queue, slot, job))
+            delayMs = 0;
         RetryPolicy retry = _jobs.Rare(job).Retry ?? RetryPolicy.Default;
         job.RunAt = Math.Max(notBeforeMs, _entry.Now + (delayMs ?? retry.DelayMs(job.Sequence, _jobs.Run.CountedAttempts(job))));
         SaveRun(ref job, _state.DistrictOf(job.RunAt));

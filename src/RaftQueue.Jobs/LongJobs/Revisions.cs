@@ -22,8 +22,14 @@ internal sealed class Revisions(ShardState state, StateChanges states, JobLifecy
             || !spec.Payload.SequenceEqual(_jobs.ReadBlob(job.Payload));
     }
 
-    /// <summary>Clears the state, waits, messages and failures of a job that is not leased. The caller must save it.</summary>
-    public void StartOver(QueueState queue, long slot, ref JobRecord job)
+    /// <summary>Returns whether the job must not be replaced, because its messages concern its present payload.</summary>
+    public bool ProtectsMessages(in JobRecord job, scoped in JobSpec spec) =>
+        _state.Gates.ProtectsMessagesFromReplacement
+        && _state.Mailboxes.HasMessages(job)
+        && MustStartOver(job, spec, comparesType: true);
+
+    /// <summary>Clears the state, waits and failures of a job that is not leased. The caller must save it.</summary>
+    public void StartOver(QueueState queue, long slot, ref JobRecord job, MessageChoice messages)
     {
         // The job's original dependencies were met before its first lease.
         if (job.AwaitsDependencies && _jobs.HasWaits(job))
@@ -33,7 +39,7 @@ internal sealed class Revisions(ShardState state, StateChanges states, JobLifecy
         }
 
         lifecycle.EndMessageWait(queue, slot, ref job);
-        _state.Mailboxes.Delete(job);
+        _state.Mailboxes.StartOver(job, messages);
         dependents.DropWaits(slot, ref job);
         _resumeStates.Replace(ref job, default, _jobs.DistrictOf(slot));
         if (job.Fence == 0)

@@ -12,10 +12,23 @@ namespace RaftQueue.Jobs;
 /// </param>
 internal sealed class Mailboxes(ShardState state, OrderedTree tree)
 {
-    // Saves every job of a shard without messages the access to the tree.
-    private bool _isEmpty = tree.Count == 0;
+    /// <summary>Whether no job has a mailbox, which saves every job the access to the tree.</summary>
+    public bool IsEmpty { get; private set; } = tree.Count == 0;
 
     public bool Exists(in JobRecord job) => !BlobOf(job).IsNone;
+
+    public bool HasMessages(in JobRecord job) => Find(job) is { Entries.Count: > 0 };
+
+    /// <summary>Returns whether the job cannot start over, because that would delete or reuse its messages silently.</summary>
+    public bool LacksChoice(in JobRecord job, MessageChoice choice) =>
+        state.Gates.RequiresMessageChoice && choice == MessageChoice.None && HasMessages(job);
+
+    /// <summary>Without a deletion, the keys of messages that a reschedule has dropped still reveal duplicates.</summary>
+    public void StartOver(in JobRecord job, MessageChoice choice)
+    {
+        if (choice == MessageChoice.Delete || !state.Gates.RequiresMessageChoice)
+            Delete(job);
+    }
 
     public Mailbox? Find(in JobRecord job) =>
         BlobOf(job) is { IsNone: false } blob ? Mailbox.Read(state.Jobs.ReadBlob(blob)) : null;
@@ -129,7 +142,7 @@ internal sealed class Mailboxes(ShardState state, OrderedTree tree)
             tree.Insert(EntryOf(job, Store(job, encoded.WrittenSpan)));
         }
 
-        _isEmpty = tree.Count == 0;
+        IsEmpty = tree.Count == 0;
     }
 
     private BlobRef Store(in JobRecord job, ReadOnlySpan<byte> bytes)
@@ -146,7 +159,7 @@ internal sealed class Mailboxes(ShardState state, OrderedTree tree)
     }
 
     private BlobRef BlobOf(in JobRecord job) =>
-        !_isEmpty
+        !IsEmpty
         && EntryOf(job, BlobRef.None) is var start
         && tree.TryNext(start, out TreeEntry next)
         && next.Major == start.Major

@@ -132,7 +132,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
                 Remove(slot);
                 return ResultCode.Ok;
             case CommandType.RunSchedule:
-                return EnqueueFor(slot, SpecOf(schedule), _entry.Now);
+                return EnqueueFor(slot, SpecOf(schedule), new Occurrence(schedule.NameText(), _entry.Now, NextMs: null));
             default:
                 schedule.Paused = type == CommandType.PauseSchedule;
                 if (schedule.Paused)
@@ -198,12 +198,17 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
         }
 
         _entry.NeedsResult = false;
-        ResultCode code = EnqueueFor(slot, spec, time);
+        ResultCode code = EnqueueFor(slot, spec, new Occurrence(schedule.NameText(), time, schedule.Times[0]));
         _entry.MixOutcome((ulong)code);
         _entry.Output.FireCodes.Add(code);
+        if (code == ResultCode.Ok && enqueues.WasLastDropped && _state.Gates.ShowsScheduleDuplicates)
+            code = ResultCode.UniqueConflict;
         if (code == ResultCode.Ok)
             return;
-        _schedules.RunSkipped(slot, _entry.Now);
+        if (code == ResultCode.UniqueConflict && _state.Gates.ShowsScheduleDuplicates)
+            _schedules.JobCreated(slot); // The holder of the key does the run's work.
+        else
+            _schedules.RunSkipped(slot, _entry.Now);
         schedule = _schedules.Load(slot);
         (schedule.ErrorAtMs, schedule.Error) = (_entry.Now, code);
         if (code.IsQuotaExceeded() || code is ResultCode.StateFull or ResultCode.TooManyQueues)
@@ -262,9 +267,9 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
     private bool HasQueue(long slot) => _queues.Find(_schedules.QueueOf(_schedules.Load(slot))) is not null;
 
     /// <summary>Enqueues the schedule's job. This modifies the schedule record, so callers must reload it.</summary>
-    private ResultCode EnqueueFor(long slot, scoped in ScheduleSpec spec, long time)
+    private ResultCode EnqueueFor(long slot, scoped in ScheduleSpec spec, Occurrence occurrence)
     {
-        ResultCode code = enqueues.Apply(spec.Enqueue, _schedules.Load(slot).NameText(), time);
+        ResultCode code = enqueues.Apply(spec.Enqueue, occurrence);
         if (code != ResultCode.Ok)
             return code;
         _schedules.JobCreated(slot);

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace RaftQueue.Jobs;
 
 /// <summary>
@@ -19,4 +21,11 @@ public sealed class UniquePointers
         _sorted.Zip(_sorted.Skip(1)).Any(static pair => pair.Second.Path.AsSpan().StartsWith(pair.First.Path));
 
     internal ReadOnlySpan<(byte[] Path, int Position)> Sorted => _sorted;
+
+    /// <summary>Lists the pointers in their configured order.</summary>
+    public override string ToString() =>
+        string.Join(
+            ", ",
+            _sorted.OrderBy(each => each.Position).Select(each => $"\"{Encoding.UTF8.GetString(each.Path[..^1])}\"")
+        );
 }

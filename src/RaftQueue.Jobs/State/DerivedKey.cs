@@ -20,7 +20,8 @@ internal sealed class DerivedKey : IDisposable
     ]);
     private readonly PooledBuffer _key = new();
     private readonly PointerResolver _resolver = new();
-    private readonly Dictionary<int, byte[]> _ofList = []; // By JobSpec.Position.
+    private readonly Dictionary<int, (byte[] Key, bool HasValue)> _ofList = []; // By JobSpec.Position.
+    private bool _hasValue; // Whether any pointer existed in the last payload.
 
     private static ReadOnlySpan<byte> DigestPrefix => "sha256:"u8;
 
@@ -34,16 +35,20 @@ internal sealed class DerivedKey : IDisposable
     /// <summary>Returns the key of a job in the current list. It is derived once, however many checks need it.</summary>
     public byte[] Of(UniquePointers pointers, scoped in JobSpec job, WorkMeter work)
     {
-        if (_ofList.TryGetValue(job.Position, out byte[]? key))
-            return key;
+        if (_ofList.TryGetValue(job.Position, out (byte[] Key, bool) known))
+            return known.Key;
         work.AddParsed(job.Payload.Length);
-        return _ofList[job.Position] = Derive(pointers, job.PayloadKind, job.Payload).ToArray();
+        return (_ofList[job.Position] = (Derive(pointers, job.PayloadKind, job.Payload).ToArray(), _hasValue)).Key;
     }
+
+    /// <summary>Returns whether none of the pointers existed in a job for which <see cref="Of"/> was called.</summary>
+    public bool LacksAllValues(scoped in JobSpec job) => !_ofList[job.Position].HasValue;
 
     /// <summary>Returns the key for a payload. The span is valid until the next call.</summary>
     public ReadOnlySpan<byte> Derive(UniquePointers pointers, PayloadKind kind, ReadOnlySpan<byte> payload)
     {
         _key.Clear();
+        _hasValue = false;
         ReadOnlySpan<Range> values = _resolver.Resolve(pointers, kind == PayloadKind.Json ? payload : default);
         Append((byte)'[');
         for (int i = 0; i < values.Length; i++)
@@ -51,6 +56,7 @@ internal sealed class DerivedKey : IDisposable
             if (i > 0)
                 Append((byte)',');
             int start = _key.Length;
+            _hasValue |= !payload[values[i]].IsEmpty;
             if (TryAppendValue(payload[values[i]]))
                 continue;
             _key.Truncate(start);

@@ -96,4 +96,7 @@ public enum ResultCode : byte
 
     /// <summary>A message would exceed the number or the total size of the messages that one job can hold.</summary>
     MailboxFull = 56,
+
+    /// <summary>A job has messages, and the command has no <see cref="MessageChoice"/> that applies to it.</summary>
+    HasMessages = 57,
 }

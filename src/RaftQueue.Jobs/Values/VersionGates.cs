@@ -11,6 +11,8 @@ public readonly record struct VersionGates(byte ClusterVersion)
     public const byte OrderedBatchesVersion = 3;
     public const byte MessagesVersion = 3;
     public const byte TreesVersion = 3;
+    public const byte OrderedBatchSizeVersion = 4;
+    public const byte MessageChoiceVersion = 4;
 
     /// <summary>
     /// Whether later jobs can trigger a permit reservation even if they need as many limits as the waiting job.
@@ -34,6 +36,30 @@ public readonly record struct VersionGates(byte ClusterVersion)
 
     /// <summary>Whether an outcome that is deferred also defers those of its ordered batch's later jobs.</summary>
     public bool DefersRestOfSequence => ClusterVersion >= 4;
+
+    /// <summary>Whether a lease request can have each group's batch filled before the next group's.</summary>
+    public bool HasOrderedBatchSize => ClusterVersion >= OrderedBatchSizeVersion;
+
+    /// <summary>Whether only the earliest unfinished member of a sequence backs off after a failure.</summary>
+    public bool BacksOffOnlyFirstOfSequence => ClusterVersion >= 4;
+
+    /// <summary>Whether a rival with fewer limits triggers a permit reservation by the same rule as any other rival.</summary>
+    public bool TreatsAllRivalsAlike => ClusterVersion >= 4;
+
+    /// <summary>Whether a move also leaves a finished external job in its queue.</summary>
+    public bool KeepsFinishedExternalJobs => ClusterVersion >= 4;
+
+    /// <summary>Whether the unique window of a schedule's job is measured from its occurrence.</summary>
+    public bool AlignsScheduleWindows => ClusterVersion >= 4;
+
+    /// <summary>Whether a schedule records a run whose job is a duplicate, and is not overdue because of it.</summary>
+    public bool ShowsScheduleDuplicates => ClusterVersion >= 4;
+
+    /// <summary>Whether a job with messages starts over only if the request has a <see cref="MessageChoice"/>.</summary>
+    public bool RequiresMessageChoice => ClusterVersion >= MessageChoiceVersion;
+
+    /// <summary>Whether replacing the payload or type of a job with messages is a conflict.</summary>
+    public bool ProtectsMessagesFromReplacement => ClusterVersion >= 4;
 
     /// <summary>Whether an entry has set the version.</summary>
     public bool HasVersion => ClusterVersion != ClusterVersions.None;

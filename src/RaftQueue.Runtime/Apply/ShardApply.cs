@@ -42,6 +42,7 @@ internal sealed class ShardApply
     private LogIndex _startedCheckpointIndex;
     private long _longestPause;
     private long _historyLogNotBefore;
+    private UniqueByWarnings? _uniqueByWarnings;
     private StepPace _pace = StepPace.Initial;
 
     public ShardApply(NodeShared node, ApplyLoop loop, PageLoops loops, ShardId shard, OpenShard state)
@@ -328,6 +329,7 @@ internal sealed class ShardApply
     private void RecordMetrics()
     {
         _times.Record(_output);
+        (_uniqueByWarnings ??= new(_node)).Record(_output);
         Link.DeferredOutcomes += _output.DeferredItems;
         Link.JobsRemovedEarly += _output.RemovedHistory.Count;
         if (_output.RemovedHistory is not [var queue, ..] || _node.Clock.MonotonicMicroseconds < _historyLogNotBefore)

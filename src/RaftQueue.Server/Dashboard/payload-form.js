@@ -1,9 +1,7 @@
 // Edits a job's payload and optionally runs the job immediately, because a bad payload is the usual cause of a dead job.
 import { html, useEffect, useRef, useState } from './lib/preact.js';
-import { change } from './api.js';
-import { plural } from './format.js';
 import { compact, pretty } from './json.js';
-import { useMessages } from './resume/messages.js';
+import { changeWithMessages, MessageChoice, useMessages } from './resume/messages.js';
 
 /** The label of the button that saves and runs the job, by state. A ready job needs no such button. */
 const runs = {
@@ -20,6 +18,7 @@ export function PayloadForm({ job, path, refresh, close }) {
   const [error, setError] = useState(null);
   const [busy, setBusy] = useState(false);
   const messageCount = useMessages(path).data?.length ?? 0;
+  const [choice, setChoice] = useState('');
   const input = useRef(null);
   useEffect(() => input.current.focus(), []);
 
@@ -35,13 +34,9 @@ export function PayloadForm({ job, path, refresh, close }) {
     let saved;
     setBusy(true);
     try {
-      saved = await change(
-        'PATCH',
-        path,
-        `{"payload":${compact(text)}${isRun && isWaiting ? ',"delayMs":0' : ''}}`,
-        version ?? job.version,
-      );
-      if (isRun && !isWaiting) await change('POST', `${path}/retry`, undefined, saved.version);
+      const members = [`"payload":${compact(text)}`, ...(isRun && isWaiting ? ['"delayMs":0'] : [])];
+      saved = await changeWithMessages('PATCH', path, members, choice, version ?? job.version);
+      if (isRun && !isWaiting) await changeWithMessages('POST', `${path}/retry`, [], choice, saved.version);
       await close();
     } catch (problem) {
       if (problem.status === undefined) throw problem;
@@ -71,10 +66,7 @@ export function PayloadForm({ job, path, refresh, close }) {
         <small id="payload-error">${error && html`<span class="alarm" role="alert">${error}</span>`}</small>
       </div>
       ${job.resumeState !== undefined && html`<p class="notice">Saving clears the resume state, so the job starts over.</p>`}
-      ${
-        messageCount > 0 &&
-        html`<p class="notice">Saving another payload deletes the job's ${plural(messageCount, 'message')}.</p>`
-      }
+      <${MessageChoice} count=${messageCount} choice=${choice} setChoice=${setChoice} />
       <div class="buttons">
         <button type="button" onClick=${close}>Cancel</button>
         <button name="save" class=${run ? '' : 'main'} disabled=${busy}>Save</button>

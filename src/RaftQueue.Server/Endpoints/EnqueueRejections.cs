@@ -20,7 +20,7 @@ internal static class EnqueueRejections
     private static Problem? WithHistory(Problem? problem, string? share) =>
         problem is null || share is null ? problem : problem with { Detail = $"{problem.Detail} {share}" };
 
-    private static Problem Rejected(ResultCode code, bool isSingle, IEnumerable<(int Job, JobId? Other)> jobs)
+    private static Problem Rejected(ResultCode code, bool isSingle, IEnumerable<(int Job, JobId? Other, ResultCode Code)> jobs)
     {
         bool isMissing = code == ResultCode.JobNotFound;
         string field = isMissing ? "dependsOn" : "unique";
@@ -30,6 +30,7 @@ internal static class EnqueueRejections
             let pointer = isSingle ? $"/{field}" : string.Create(CultureInfo.InvariantCulture, $"/jobs/{one.Job}/{field}")
             let detail = isMissing ? $"Job {one.Other} does not exist, is no longer retained, or has moved to another queue."
             : one.Other is null ? "An earlier job in this batch holds the key."
+            : one.Code == ResultCode.HasMessages ? $"Job {one.Other} holds the key and has messages, so it cannot be replaced."
             : $"Job {one.Other} holds the key."
             select new RequestError(pointer, detail, one.Other?.ToString()),
         ];

@@ -7,6 +7,7 @@ using RaftQueue.Jobs;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Runtime;
+using RaftQueue.Server.Administration;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
@@ -157,8 +158,11 @@ internal static class JobEndpoints
             return Problem.Invalid("resumeState needs the job's version in If-Match, so that it cannot replace a newer state.");
         if (!TryReadId(context, out JobId id))
             return Outcomes.Rejected(ResultCode.JobNotFound);
+        (bool force, MessageChoice messages) = (request?.Force ?? false, request?.Messages ?? MessageChoice.None);
+        if (await RequireVersionAsync(context, messages) is { } tooOld)
+            return tooOld;
         return await context.RespondAsync(
-            context.Services.Jobs.RetryAsync(context.Caller, id, version, key, request?.Force ?? false, request?.ResumeState),
+            context.Services.Jobs.RetryAsync(context.Caller, id, version, key, force, request?.ResumeState, messages),
             WriteJobAsync,
             static code => code == ResultCode.WrongState ? new Problem(ProblemCode.WrongState, NotRetriable) : null
         );
@@ -177,12 +181,19 @@ internal static class JobEndpoints
         var request = new JobChangeRequest(context.Server.Limits, context.Scratch, id, version, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
+        if (await RequireVersionAsync(context, request.Messages) is { } tooOld)
+            return tooOld;
         return await context.RespondAsync(
             context.Services.Jobs.ChangeAsync(context.Caller, request.Change!),
             WriteJobAsync,
             code => Rejection(request.Changed, code)
         );
     }
+
+    private static async Task<Problem?> RequireVersionAsync(RequestContext context, MessageChoice messages) =>
+        messages == MessageChoice.None
+            ? null
+            : await ClusterVersionCheck.RequireAsync(context, VersionGates.MessageChoiceVersion, "The field messages");
 
     /// <summary>
     /// Returns the problem for a rejected change. A leased job cannot be changed, and a finished job cannot be rescheduled.

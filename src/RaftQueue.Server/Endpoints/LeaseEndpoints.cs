@@ -29,11 +29,11 @@ internal static class LeaseEndpoints
             return invalid;
         if (!await context.TryEnterAsync(request.Finish is null or [] ? RequestClass.Lease : RequestClass.Outcomes))
             return NodeAdmission.Rejection;
-        if (
-            request.UsesOrderedBatches
-            && await ClusterVersionCheck.RequireAsync(context, VersionGates.OrderedBatchesVersion, "orderedBatchTypes")
-                is { } tooOld
-        )
+        (byte version, string field) =
+            request.OrderedBatchSize > 0
+                ? (VersionGates.OrderedBatchSizeVersion, "orderedBatchSize")
+                : (VersionGates.OrderedBatchesVersion, "orderedBatchTypes");
+        if (request.UsesOrderedBatches && await ClusterVersionCheck.RequireAsync(context, version, field) is { } tooOld)
             return tooOld;
         bool usesMessages = request.Finish?.Any(static list => list.Batch.UsesMessages) == true;
         if (usesMessages && await MessageEndpoints.RequireVersionAsync(context) is { } lacksMessages)

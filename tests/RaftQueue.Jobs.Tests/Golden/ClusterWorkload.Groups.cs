@@ -42,7 +42,13 @@ internal sealed partial class ClusterWorkload
         for (int round = 0; round < 12; round++)
         {
             List<LeaseToken> tokens = [];
-            byte[] lease = Bodies.Lease([queue], 8, leaseMs: 1_000, orderedBatchTypes: [round % 2 == 0 ? "*" : "change"]);
+            byte[] lease = Bodies.Lease(
+                [queue],
+                8,
+                leaseMs: 1_000,
+                orderedBatchTypes: [round % 2 == 0 ? "*" : "change"],
+                orderedBatchSize: round % 3 * 2
+            );
             ResultText.Of(CommandType.Lease, false, cluster.Run(queue, CommandType.Lease, lease), tokens: tokens);
             if (tokens.Count > 4)
             {

@@ -27,8 +27,22 @@ internal sealed partial class ClusterWorkload
             );
             cluster.Run(queue, CommandType.SendMessage, Send(id, new string('1', 10_000)));
             cluster.Run(queue, CommandType.Retry, Bodies.CancelOrRetry(id));
-            if (round == 1)
-                cluster.Run(queue, CommandType.Change, Bodies.Change(id, ChangedFields.Payload, new PlainJob { Payload = "22" }));
+            if (round == 0)
+                cluster.Run(queue, CommandType.Retry, Bodies.Retry(id, MessageChoice.Delete));
+            if (round != 1)
+                continue;
+            var edited = new PlainJob { Payload = "22" };
+            cluster.Run(
+                queue,
+                CommandType.Enqueue,
+                Bodies.Enqueue(queue, single: false, [edited with { Key = "order", OnConflict = ConflictChoice.Replace }])
+            );
+            foreach (MessageChoice choice in Enum.GetValues<MessageChoice>())
+                cluster.Run(
+                    queue,
+                    CommandType.Change,
+                    Bodies.Change(id, ChangedFields.Payload, edited with { Payload = $"2{(int)choice}" }, messages: choice)
+                );
         }
     }
 

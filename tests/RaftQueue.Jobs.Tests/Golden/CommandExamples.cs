@@ -74,8 +74,16 @@ internal static class CommandExamples
                 .Concat(OfUnorderedGroups())
                 .Concat(OfQuotas())
                 .Concat(OfLongJobs())
+                .Concat(version >= 4 ? OfVersion4() : [])
                 .Where(example => example.Type.ExistsIn(version))
                 .SelectMany(example => example.Bodies.Select(body => $"{(ushort)example.Type} {Convert.ToHexStringLower(body)}")),
+        ];
+
+    private static (CommandType Type, byte[][] Bodies)[] OfVersion4() =>
+        [
+            (CommandType.Lease, [Bodies.Lease(["q"], orderedBatchTypes: ["*"], orderedBatchSize: 100)]),
+            (CommandType.Retry, [Bodies.Retry(Id, MessageChoice.Keep)]),
+            (CommandType.Change, [Bodies.Change(Id, ChangedFields.Payload, new PlainJob(), messages: MessageChoice.Delete)]),
         ];
 
     private static (CommandType Type, byte[][] Bodies)[] OfJobs() =>

@@ -27,6 +27,66 @@ public sealed class OrderedBatchTests : IDisposable
     }
 
     [Theory]
+    [InlineData(3, "0 4 6 1 5 2")]
+    [InlineData(4, "0 1 2 4 5 6")]
+    public void ASizeFillsEachBatchBeforeTheNextGroup(byte version, string expected)
+    {
+        _shard.ClusterVersion = version;
+        PlainJob other = Change with { Group = "h" };
+        Enqueue(Change, Change, Change, Change, other, other, new());
+        Assert.Equal(expected, string.Join(' ', Numbers(Lease(maxJobs: 6, size: 3))));
+    }
+
+    [Fact]
+    public void ABatchDoesNotOvertakeAReadyJobOfAHigherPriority()
+    {
+        Enqueue(Change with { Priority = 9 }, Change with { Priority = 5 }, Change, new() { Priority = 5 }, new());
+        Assert.Equal([0, 1, 3, 4], Numbers(Lease(size: 10)));
+    }
+
+    [Fact]
+    public void ManyGroupsGetWholeBatchesAndALargeGroupTakesTurns()
+    {
+        for (int i = 0; i < 10; i++)
+            _shard.Enqueue("q", [.. Enumerable.Repeat(Change, 1_000)]);
+        _ids =
+        [
+            .. Enumerable
+                .Range(0, 150)
+                .SelectMany(i => _shard.Enqueue("q", [.. Enumerable.Repeat(Change with { Group = $"{i}" }, 10)])),
+        ];
+        var batches = new List<int>();
+        for (int request = 0; request < 16; request++)
+        {
+            List<LeaseToken> tokens = Lease(maxJobs: 100, size: 100, prefetch: 100);
+            batches.AddRange(Numbers(tokens).CountBy(job => job < 0 ? -1 : job / 10).Select(group => group.Value));
+            _shard.Ack([.. tokens]);
+        }
+
+        Assert.Equal([100, .. Enumerable.Repeat(10, 150)], batches);
+    }
+
+    [Theory]
+    [InlineData(3, "0 1 2", "0")]
+    [InlineData(4, "0 1 2", "0 1 2")]
+    [InlineData(4, "2 1 0", "0 1 2")]
+    public void RetryingAFailedBatchNowRunsAllOfIt(byte version, string order, string expected)
+    {
+        _shard.ClusterVersion = version;
+        _shard.Run(CommandType.Settings, Bodies.Settings(new() { Shards = 1 }));
+        Enqueue(Change, Change, Change);
+        List<LeaseToken> tokens = Lease();
+        _shard.Run(
+            CommandType.Nack,
+            Bodies.Nack([.. order.Split(' ').Select(int.Parse).Select(i => tokens[i])], delayMs: 3_600_000)
+        );
+        Assert.Empty(Lease());
+        _shard.Begin(BulkAction.RetryNow, new ModelFilter { Queue = "q", Retrying = true });
+        _shard.FinishOperations();
+        Assert.Equal(expected, string.Join(' ', Drain()));
+    }
+
+    [Theory]
     [InlineData(2, "change", 1)]
     [InlineData(3, "other", 1)]
     [InlineData(3, "change", 2)]
@@ -69,10 +129,10 @@ public sealed class OrderedBatchTests : IDisposable
         Enqueue(Change, Change, Change, Change, Change);
         List<LeaseToken> tokens = Lease(maxJobs: 4);
         _shard.Run(CommandType.Release, Bodies.Release([tokens[3]]));
-        _shard.Run(CommandType.Nack, Bodies.Nack([tokens[1]], delayMs: 100));
-        _shard.Run(CommandType.Release, Bodies.Release([tokens[2]]));
-        Assert.Empty(Lease());
         _shard.Ack(tokens[0]);
+        _shard.Run(CommandType.Nack, Bodies.Nack([tokens[1]], delayMs: 100));
+        Assert.Empty(Lease());
+        _shard.Run(CommandType.Release, Bodies.Release([tokens[2]]));
         Assert.Empty(Lease());
         _shard.Advance(100);
         Assert.Equal(["1", "2 3 4"], Drain());
@@ -97,8 +157,8 @@ public sealed class OrderedBatchTests : IDisposable
     [InlineData(3, "0 1 2", "Succeeded Leased Succeeded")]
     [InlineData(4, "0 1 2", "Succeeded Leased Leased")]
     [InlineData(4, "1 2 0", "Succeeded Leased Leased")]
-    [InlineData(4, "0 1 2", "Succeeded Scheduled Blocked", true)]
-    [InlineData(4, "1 0 2", "Succeeded Scheduled Blocked", true)]
+    [InlineData(4, "0 1 2", "Succeeded Ready Blocked", true)]
+    [InlineData(4, "1 0 2", "Succeeded Ready Blocked", true)]
     public void ADeferredAckDefersOnlyTheLaterJobsOfItsSequence(byte version, string order, string expected, bool isLate = false)
     {
         _shard.ClusterVersion = version;
@@ -142,10 +202,13 @@ public sealed class OrderedBatchTests : IDisposable
 
     private void Enqueue(params PlainJob[] jobs) => _ids = _shard.Enqueue("q", jobs);
 
-    private List<LeaseToken> Lease(int maxJobs = 10, string type = "*")
+    private List<LeaseToken> Lease(int maxJobs = 10, string type = "*", int size = 0, int prefetch = 0)
     {
         _shard.Tokens.Clear();
-        _shard.Run(CommandType.Lease, Bodies.Lease(["q"], maxJobs, leaseMs: 1_000, orderedBatchTypes: [type]));
+        _shard.Run(
+            CommandType.Lease,
+            Bodies.Lease(["q"], maxJobs, leaseMs: 1_000, prefetch: prefetch, orderedBatchTypes: [type], orderedBatchSize: size)
+        );
         return [.. _shard.Tokens];
     }
 

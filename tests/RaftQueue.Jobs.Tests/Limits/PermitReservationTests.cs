@@ -45,7 +45,7 @@ public sealed class PermitReservationTests : IDisposable
             tokens.ForEach(running.Enqueue);
         }
 
-        Assert.InRange(overtakers, 0, 1);
+        Assert.InRange(overtakers, 0, 2); // one for each limit
     }
 
     [Fact]
@@ -115,8 +115,9 @@ public sealed class PermitReservationTests : IDisposable
     public void ARateIsNotStoppedForAJobThatWaitsForALongRunningJob()
     {
         _shard.SetLimit("api", null, new RateLimit(10, 1000, 1));
-        LeaseToken holdsB = OccupyBoth()[1];
+        LeaseToken earlier = OccupyBoth()[1];
         JobId both = _shard.EnqueueLimited("q", 1, "api", "b")[0];
+        LeaseToken holdsB = PassBToALaterJob(earlier);
         _shard.EnqueueLimited("other", 50, "api");
         for (int i = 0; i < 20; i++)
         {
@@ -137,14 +138,18 @@ public sealed class PermitReservationTests : IDisposable
     {
         const long DayMs = 86_400_000;
         _shard.SetLimit("daily", null, new RateLimit(1, DayMs, 1));
-        List<JobId> both = _shard.EnqueueLimited("q", 2, "a", "daily");
+        LeaseToken holdsA = OccupyBoth()[0];
+        JobId both = _shard.EnqueueLimited("q", 1, "a", "daily")[0];
+        Assert.Empty(_shard.LeaseAll("q"));
+        _shard.EnqueueLimited("other", 1, "daily");
+        _shard.Ack(Assert.Single(_shard.LeaseAll("other")), holdsA);
         _shard.EnqueueLimited("q", 10, "a");
         for (int i = 0; i < 6; i++)
             _shard.Ack(Assert.Single(_shard.LeaseAll("q")));
         _shard.Advance(DayMs - 1000);
         Assert.Empty(_shard.LeaseAll("q"));
         _shard.Advance(1001);
-        Assert.Equal(both[1], Assert.Single(_shard.LeaseAll("q")).Job);
+        Assert.Equal(both, Assert.Single(_shard.LeaseAll("q")).Job);
     }
 
     private List<LeaseToken> OccupyBoth()
@@ -163,11 +168,20 @@ public sealed class PermitReservationTests : IDisposable
         List<LeaseToken> first = OccupyBoth();
         JobId both = _shard.EnqueueLimited("q", 1, ownLimits)[0];
         List<JobId> younger = _shard.EnqueueLimited("other", 9, "a");
-        Assert.Empty(_shard.LeaseAll("q"));
+        LeaseToken holdsB = PassBToALaterJob(first[1]);
         _shard.Ack(first[0]);
         _shard.Ack(Assert.Single(_shard.LeaseAll("other")));
         Assert.Empty(_shard.LeaseAll("other"));
         Assert.Equal(("b", "a"), (_shard.HeldBackBy(both), _shard.HeldBackBy(younger[1])));
-        return (both, first[1]);
+        return (both, holdsB);
+    }
+
+    /// <summary>A job reserves nothing while it waits for an earlier one.</summary>
+    private LeaseToken PassBToALaterJob(LeaseToken earlier)
+    {
+        Assert.Empty(_shard.LeaseAll("q"));
+        _shard.EnqueueLimited("first", 1, "b");
+        _shard.Ack(earlier);
+        return Assert.Single(_shard.LeaseAll("first"));
     }
 }

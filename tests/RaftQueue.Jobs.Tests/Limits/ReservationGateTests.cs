@@ -4,7 +4,7 @@ using RaftQueue.Jobs.Tests.Support;
 namespace RaftQueue.Jobs.Tests.Limits;
 
 /// <summary>
-/// The rules for reservations that cluster version 3 corrects. Version 2 must keep its behavior until the upgrade.
+/// The rules for reservations that cluster versions 3 and 4 correct. Earlier versions must keep their behavior until the upgrade.
 /// </summary>
 public sealed class ReservationGateTests : IDisposable
 {
@@ -86,6 +86,22 @@ public sealed class ReservationGateTests : IDisposable
         WaitForExport();
         List<JobId> others = [.. Enumerable.Range(0, 5).Select(i => _shard.EnqueueLimited("q", 1, $"customer:{i}", "erp")[0])];
         Assert.Equal(others, Work(seconds: 50));
+    }
+
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(4, true)]
+    public void ARivalWithFewerLimitsDoesNotStopTheOtherCustomers(byte version, bool othersRun)
+    {
+        _shard.ClusterVersion = version;
+        (LeaseToken export, JobId sync) = WaitForExport();
+        _shard.EnqueueLimited("q", 1, "erp");
+        _shard.Ack(Assert.Single(_shard.LeaseAll("q")));
+        List<JobId> others = [.. Enumerable.Range(0, 5).Select(i => _shard.EnqueueLimited("q", 1, $"customer:{i}", "erp")[0])];
+        Assert.Equal(othersRun ? others : [], Work(seconds: 50));
+        _shard.EnqueueLimited("q", 100, "erp");
+        _shard.Ack(export);
+        Assert.Contains(sync, Work(seconds: 21));
     }
 
     [Fact]

@@ -14,7 +14,8 @@ public sealed class ContentionModelTests
         var coverage = new ModelCoverage();
         for (int seed = 0; seed < TestRuns.Times(24); seed++)
         {
-            byte VersionAt(long index) => index < seed % 3 * 40 ? ClusterVersions.Oldest : ClusterVersions.Newest;
+            byte VersionAt(long index) =>
+                index < seed % 3 * 40 ? (byte)(ClusterVersions.Oldest + (seed % 2)) : ClusterVersions.Newest;
             coverage.Add(
                 ModelRun.CheckContention(seed, (index, atMs, commands) => Entries.Build(index, atMs, commands, VersionAt(index)))
             );

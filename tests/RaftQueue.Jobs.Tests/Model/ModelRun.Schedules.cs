@@ -64,6 +64,8 @@ public sealed partial class ModelRun
                     Payload = choices.Of("1", null),
                     DelayMs = choices.OneIn(3) ? 200 : null,
                     Key = choices.OneIn(3) ? "x" : null,
+                    Until = choices.Of(UniqueUntil.Finished, UniqueUntil.Window),
+                    WindowMs = choices.Of(300, 310, 2_000, 4_000, 15_000),
                     OnConflict = choices.Of(ConflictChoice.Return, ConflictChoice.Reject, ConflictChoice.Replace),
                 }
             ),

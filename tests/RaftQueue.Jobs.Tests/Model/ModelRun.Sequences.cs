@@ -16,8 +16,17 @@ public sealed partial class ModelRun
         {
             run.EnqueueBatch("a", [.. Enumerable.Range(0, 4).Select(_ => InDeepGroup(choices))]);
             (int max, string[]? types) = (choices.Of(3, 10), choices.Of<string[]?>(["*"], ["*"], ["other", "sync"], null));
-            byte[] body = Bodies.Lease(["a", "b"], max, 500, "w1", orderedBatchTypes: types);
-            run.Add(CommandType.Lease, body, () => run._model.Lease(["a", "b"], max, 500, "w1", 0, null, 0, types));
+            (int size, int prefetch) = (types is null ? 0 : choices.Of(0, 1, 3, 10), choices.Of(0, 0, 2));
+            byte[] body = Bodies.Lease(
+                ["a", "b"],
+                max,
+                500,
+                "w1",
+                prefetch: prefetch,
+                orderedBatchTypes: types,
+                orderedBatchSize: size
+            );
+            run.Add(CommandType.Lease, body, () => run._model.Lease(["a", "b"], max, 500, "w1", 0, null, prefetch, types, size));
             for (int calls = choices.Below(14); calls > 0; calls--)
                 run.EndAnyLease(choices);
             run.RunStep(new RawStep(choices.Below(MaxVerb + 1), choices.Below(400), false, choices.Below(int.MaxValue)));
@@ -32,6 +41,7 @@ public sealed partial class ModelRun
             {
                 Group = choices.Of("x", "x", "y"),
                 Type = choices.OneIn(12) ? null : "sync",
+                Priority = choices.OneIn(4) ? 5 : null,
                 MaxAttempts = choices.OneIn(12) ? 1 : 3,
                 Retry = new RetryPolicy(BackoffKind.Fixed, choices.Of(0, 200), 200, 0),
                 Limits = choices.OneIn(20) ? ["x"] : [],

@@ -33,12 +33,20 @@ public static class Bodies
         long maxBytes = 8 << 20,
         (int Key, int Body)? idempotency = null,
         int prefetch = 0,
-        string[]? orderedBatchTypes = null
+        string[]? orderedBatchTypes = null,
+        int orderedBatchSize = 0
     ) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
             {
-                LeaseCommand.WriteStart(writer, Envelope(idempotency), queues.Count, prefetch, orderedBatchTypes);
+                LeaseCommand.WriteStart(
+                    writer,
+                    Envelope(idempotency),
+                    queues.Count,
+                    prefetch,
+                    orderedBatchTypes,
+                    orderedBatchSize
+                );
                 foreach (string queue in queues)
                     writer.WriteString(queue);
                 LeaseCommand.WriteEnd(
@@ -49,7 +57,8 @@ public static class Bodies
                     pullAheadMs,
                     maxBytes,
                     prefetch,
-                    orderedBatchTypes
+                    orderedBatchTypes,
+                    orderedBatchSize
                 );
             }
         );
@@ -147,6 +156,11 @@ public static class Bodies
                 CancelOrRetryCommand.Write(writer, default, id, ifVersion, resumeState: Encoding.UTF8.GetBytes(state))
         );
 
+    public static byte[] Retry(JobId id, MessageChoice messages) =>
+        Command.Encode(
+            (in MessagePackWriter writer) => CancelOrRetryCommand.Write(writer, default, id, null, messages: messages)
+        );
+
     public static byte[] ForceRetry(JobId id) => ForceCancel(id);
 
     public static byte[] ForceCancel(JobId id, long? ifVersion = null) =>
@@ -165,13 +179,15 @@ public static class Bodies
         ChangedFields fields,
         PlainJob job,
         long? ifVersion = null,
-        (int Key, int Body)? idempotency = null
+        (int Key, int Body)? idempotency = null,
+        MessageChoice messages = default
     ) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
             {
-                ChangeCommand.WriteStart(writer, Envelope(idempotency), id, ifVersion, fields);
+                RecordWriter record = ChangeCommand.WriteStart(writer, Envelope(idempotency), id, ifVersion, fields);
                 job.Write(writer);
+                ChangeCommand.WriteEnd(writer, record, messages);
             }
         );
 

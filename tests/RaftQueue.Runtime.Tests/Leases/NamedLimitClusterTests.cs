@@ -147,7 +147,7 @@ public sealed partial class NamedLimitClusterTests : IDisposable
         Fill(shard: 0, 100, ["a"], "only-a");
         Fill(shard: 0, 100, ["b"], "only-b");
         Task<CommandOutcome> waiting = Lease(queue, maxJobs: 1, waitMs: 60_000);
-        Work(9000);
+        Work(17_000); // An earlier and one later job use b first.
         Assert.True(waiting.IsCompleted);
         Assert.Single(TestCommands.Grants(Await(waiting)));
     }

@@ -181,6 +181,8 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"queues":["q"],"orderedBatchTypes":["*"],"pullAheadMs":1}""")]
     [InlineData("""{"queues":["q"],"orderedBatchTypes":"*"}""")]
     [InlineData("""{"queues":["q"],"orderedBatchTypes":[1]}""")]
+    [InlineData("""{"queues":["q"],"orderedBatchSize":10}""")]
+    [InlineData("""{"queues":["q"],"orderedBatchTypes":["*"],"orderedBatchSize":0}""")]
     public async Task AnInvalidOrderedBatchIsRejected(string body) =>
         Assert.Equal("invalid_request", (await node.Http.PostAsync("/v1/leases", body)).Code);
 

@@ -61,7 +61,9 @@ public sealed class MessageTests
             Assert.Equal("409 wrong_state", Send(node, id, members: ",'key':'b'"));
             Assert.Equal("200 0 true", Send(node, id, members: ",'key':'a'"));
             Assert.Equal("paid/0=1", Read(node, id));
-            node.Ok($"POST /v1/jobs/{id}/retry");
+            // A cancelled job continues, and a succeeded one starts over.
+            Assert.Equal("wrong_state", node.Send($"POST /v1/jobs/{id}/retry", succeeds ? null : "{'messages':'delete'}").Code);
+            node.Ok($"POST /v1/jobs/{id}/retry", succeeds ? "{'messages':'delete'}" : null);
             Assert.Equal(succeeds ? "" : "paid/0=1", Read(node, id));
         });
 
@@ -105,7 +107,8 @@ public sealed class MessageTests
         });
 
     [Theory]
-    [InlineData("{'payload':2}", "ready", "")]
+    [InlineData("{'payload':2,'messages':'delete'}", "ready", "")]
+    [InlineData("{'payload':2,'messages':'keep'}", "ready", "other/0=")]
     [InlineData("{'payload':1}", "scheduled", "other/0=")]
     [InlineData("{'resumeState':null}", "ready", "other/0=")]
     public Task AJobThatStartsOverStopsWaiting(string change, string state, string messages) => LongJobNode.RunAsync(1, node =>
@@ -116,17 +119,39 @@ public sealed class MessageTests
             Assert.Equal((state, messages), (node.State(id), Read(node, id)));
         });
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public Task AReplacementWithAnotherPayloadDropsTheMessages(bool waits) => LongJobNode.RunAsync(1, node =>
+    [Fact]
+    public Task AnotherPayloadNeedsAChoiceOnlyIfTheJobHasMessages() => LongJobNode.RunAsync(1, node =>
         {
-            string id = node.Enqueue("q", "'payload':1,'unique':{'key':'k'}");
-            if (waits)
-                node.Accepted("release", node.Lease("q"), AwaitFirst);
-            Send(node, id, "other");
-            Assert.Equal(id, node.Enqueue("q", "'payload':2,'unique':{'key':'k','onConflict':'replace'}"));
-            Assert.Equal(("ready", ""), (node.State(id), Read(node, id)));
+            string id = Waiting(node);
+            node.Ok($"PATCH /v1/jobs/{id}", "{'payload':2}");
+            Send(node, id);
+            Reply rejected = node.Send($"PATCH /v1/jobs/{id}", "{'payload':3}");
+            Assert.Equal((409, "wrong_state", 2), (rejected.Status, rejected.Code, (int)node.Job(id)["payload"]!));
+            Assert.Matches("\"keep\".*\"delete\"", (string)rejected.Json["detail"]!);
+            Assert.Equal(400, node.Send($"PATCH /v1/jobs/{id}", "{'priority':1,'messages':'delete'}").Status);
+            Assert.Equal(400, node.Send($"PATCH /v1/jobs/{id}", "{'payload':3,'messages':'drop'}").Status);
+        });
+
+    [Theory]
+    [InlineData(1, "'payload':2")]
+    [InlineData(3, "'payload':2")]
+    [InlineData(1, "'payload':1,'type':'other'")]
+    public Task AJobThatHasMessagesIsNotReplaced(int shards, string members) => LongJobNode.RunAsync(shards, node =>
+        {
+            const string Replace = "'unique':{'key':'k','onConflict':'replace'}";
+            node.Ok("PUT /v1/queues/$a", "{'defaults':{'type':'order'}}");
+            string id = node.Enqueue("$a", "'payload':1,'unique':{'key':'k'}");
+            Send(node, id);
+            Assert.Equal(id, node.Enqueue("$a", $"'payload':1,{Replace}"));
+            Reply batch = node.Send("POST /v1/queues/$a/jobs", $"{{'jobs':[{{}},{{{members},{Replace}}}]}}");
+            Assert.Equal("unique_conflict", batch.Code);
+            Assert.Contains("has messages", $"{batch.Json["errors"]![0]!["detail"]}", StringComparison.Ordinal);
+
+            node.Enqueue("$b");
+            node.Accepted("ack", node.Lease("$b"), $"'then':[{{'queue':'$a',{members},{Replace}}}]");
+            JsonNode counts = node.Ok("GET /v1/queues/$a")["counts"]!;
+            Assert.Equal((1, 1), ((int)counts["ready"]!, (int)counts["dead"]!));
+            Assert.Equal((1, "paid/0="), ((int)node.Job(id)["payload"]!, Read(node, id)));
         });
 
     [Fact]

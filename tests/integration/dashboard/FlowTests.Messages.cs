@@ -33,7 +33,24 @@ public sealed partial class FlowTests
             await Expect(messages.GetByRole(AriaRole.Term)).ToContainTextAsync(["paid #0", "shipped #0"]);
 
             await page.GetByRole(AriaRole.Button, new() { Name = "Edit" }).ClickAsync();
-            await Expect(page.GetByText("Saving another payload deletes the job's 2 messages.")).ToBeVisibleAsync();
+            await page.GetByLabel("Payload (JSON)").FillAsync("8");
+            await page.GetByLabel("The job has 2 messages").SelectOptionAsync("keep");
+            await SaveAsync(page, "message-choice");
+            await page.GetByRole(AriaRole.Button, new() { Name = "Save", Exact = true }).ClickAsync();
+            await Expect(page.GetByLabel("Payload (JSON)")).ToHaveCountAsync(0);
+            await Expect(messages.GetByRole(AriaRole.Term)).ToHaveCountAsync(2);
+
+            JsonElement job = (await cluster.PostAsync("v1/leases", """{"queues":["receiving"]}""")).GetProperty("jobs")[0];
+            await cluster.PostAsync(
+                "v1/leases/ack",
+                $$"""{"acks":[{"token":"{{job.GetProperty("lease").GetProperty("token")}}"}]}"""
+            );
+            await page.GetByRole(AriaRole.Button, new() { Name = "Run again" }).ClickAsync();
+            ILocator dialog = page.GetByRole(AriaRole.Dialog);
+            await dialog.GetByLabel("The job has 2 messages").SelectOptionAsync("delete");
+            await SaveAsync(page, "run-again-with-messages");
+            await dialog.GetByRole(AriaRole.Button, new() { Name = "Run again" }).ClickAsync();
+            await Expect(messages).ToHaveCountAsync(0);
         });
     }
 

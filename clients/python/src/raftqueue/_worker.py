@@ -105,6 +105,7 @@ class Worker:
         self._middleware = checked(middleware)
         self._handlers: Handlers = {queue: {} for queue in self._queues}
         self._ordered: set[tuple[str, str | None]] = set()  # The queues and types of the ordered batch handlers.
+        self._ordered_size = 0
         self._batch_handlers: list[BatchHandler] = []
         self._loop: asyncio.AbstractEventLoop | None = None
         self._state = WorkerState()
@@ -177,6 +178,7 @@ class Worker:
             self._register(queues, job_type, batches.handle)
             self._batch_handlers.append(batches)
             self._ordered |= {(queue, job_type) for queue in queues if ordered}
+            self._ordered_size = max(self._ordered_size, max_size if ordered else 0)
             return function
 
         return register
@@ -279,7 +281,9 @@ class Worker:
 
     async def _serve(self) -> None:
         state, concurrency = self._state, self._concurrency
-        request = self._request | ({"orderedBatchTypes": self._ordered_types()} if self._ordered else {})
+        request = self._request
+        if self._ordered:
+            request = request | {"orderedBatchTypes": self._ordered_types(), "orderedBatchSize": self._ordered_size}
         transport = BackgroundTransport(self._cluster, timeout_seconds=None, retry_seconds=0)
         invoker = Invoker(concurrency)
         dispatcher = Dispatcher(

@@ -122,7 +122,7 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
     def test_the_messages_of_the_worker_have_no_new_fields(self):
         """The worker handles these messages as plain dictionaries, so all their fields are listed."""
         for path, fields in {
-            "LeaseRequest": "queues maxJobs leaseMs waitMs worker pullAheadMs prefetch finish orderedBatchTypes",
+            "LeaseRequest": "queues maxJobs leaseMs waitMs worker pullAheadMs prefetch finish orderedBatchTypes orderedBatchSize",
             "LeaseResult": "jobs results retryAfterMs",
             "LeasedJob.lease": "token fence expiresAt remainingMs timeoutMs blocksOthers",
             "Ack": "token result logs then",

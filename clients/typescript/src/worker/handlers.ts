@@ -13,6 +13,8 @@ export class HandlerTable {
   readonly concurrency: number;
   /** The types that may be leased in sequences. An ordinary handler must never receive one. */
   readonly orderedBatchTypes: string[] | undefined;
+  /** The largest size among the ordered batch handlers, or 0. */
+  readonly orderedBatchSize: number;
   readonly #orderedBatches = new Map<Handler | undefined, OpenBatch>();
 
   /** A map has no inherited entries, so a job of type `constructor` finds no handler in it. */
@@ -41,6 +43,7 @@ export class HandlerTable {
     else if (ordered.includes("*"))
       throw new TypeError('An ordered handler for "*" cannot share a worker with ordinary handlers.');
     else if (ordered.length > 0) this.orderedBatchTypes = ordered;
+    this.orderedBatchSize = Math.max(0, ...[...this.#orderedBatches.values()].map(({ handler }) => handler.maxSize));
     const batchSizes = [...batches.keys()].map(({ maxSize }) => maxSize);
     this.concurrency = resolveConcurrency(concurrency, batchSizes);
     this.#logger = logger;

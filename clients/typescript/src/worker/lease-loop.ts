@@ -4,6 +4,7 @@ import { UNDELIVERABLE } from "../http/diagnosis.js";
 import { isRejection, type ApiRequest, type Transport } from "../transport.js";
 import type { WorkerOptions } from "../types/worker-options.js";
 import type { Logger } from "../types/worker.js";
+import type { HandlerTable } from "./handlers.js";
 import type { LeasedJob, LeaseResult } from "./leases.js";
 import type { Finish } from "./pending-outcomes.js";
 
@@ -45,6 +46,7 @@ export interface Demand {
   prefetch?: number;
   pullAheadMs?: number;
   orderedBatchTypes?: string[];
+  orderedBatchSize?: number;
   finish?: Finish;
 }
 
@@ -60,6 +62,7 @@ export class LeaseLoop {
   #spansShards = false;
   #prefetchResumesAt: number;
   #sequencesResumeAt = 0;
+  #batchSizeResumesAt = 0;
 
   constructor(options: LeaseLoopOptions) {
     this.#options = options;
@@ -67,8 +70,11 @@ export class LeaseLoop {
     this.#prefetchResumesAt = isWeighted ? Infinity : 0;
   }
 
-  get mayLeaseSequences(): boolean {
-    return performance.now() >= this.#sequencesResumeAt;
+  /** Returns the fields for ordered batches that the cluster is expected to accept. */
+  orderedBatchFields({ orderedBatchTypes, orderedBatchSize }: HandlerTable): Partial<Demand> {
+    if (!orderedBatchTypes || performance.now() < this.#sequencesResumeAt) return {};
+    if (performance.now() < this.#batchSizeResumesAt) return { orderedBatchTypes };
+    return { orderedBatchTypes, orderedBatchSize: Math.min(orderedBatchSize, MAX_JOBS) };
   }
 
   /** Whether the cluster is expected to accept a request with `prefetch`. */
@@ -99,6 +105,10 @@ export class LeaseLoop {
         if (!(error instanceof RequestError)) throw error;
         const rejects = (field: string) => error.errors.some(({ pointer }) => pointer === field);
         if (rejects("/prefetch")) this.#prefetchResumesAt = performance.now() + PREFETCH_PAUSE_MS;
+        if (demand.orderedBatchSize && (error.code === "upgrade_required" || rejects("/orderedBatchSize"))) {
+          this.#batchSizeResumesAt = performance.now() + SEQUENCE_PAUSE_MS;
+          return [];
+        }
         if (demand.orderedBatchTypes && (error.code === "upgrade_required" || rejects("/orderedBatchTypes"))) {
           this.#sequencesResumeAt = performance.now() + SEQUENCE_PAUSE_MS;
           logger.warn(`Ordered batches have one job each for now. ${error.message}`, { error });

@@ -156,7 +156,7 @@ export class Worker {
       maxJobs,
       prefetch: Math.min(limit, MAX_JOBS - maxJobs),
       pullAheadMs,
-      orderedBatchTypes: this.#leaseLoop.mayLeaseSequences ? this.#handlers.orderedBatchTypes : undefined,
+      ...this.#leaseLoop.orderedBatchFields(this.#handlers),
       finish: this.#pendingOutcomes.take(),
     };
     const watch = limit > 0 ? new StallWatch() : undefined;

@@ -42,7 +42,7 @@ const models = [
   // The client does not expose the job that a single validation error refers to.
   ["Problem.errors", "api.RequestError['errors'][number]", "jobId"],
   // The worker sends its name as worker, and chooses the other fields itself.
-  ["LeaseRequest", "api.WorkerOptions", "finish maxJobs orderedBatchTypes prefetch waitMs worker"],
+  ["LeaseRequest", "api.WorkerOptions", "finish maxJobs orderedBatchSize orderedBatchTypes prefetch waitMs worker"],
   ["LeaseResult", "leaseLoop.LeaseResponse"],
   // The worker handles these messages without a named type, so all their fields are listed.
   ["Ack", "{}", "token result logs then"],

@@ -10,17 +10,26 @@ internal sealed record ModelLease(int MaxJobs, int Prefetch, long? LeaseMs, stri
 
     public List<ModelJob> Granted { get; } = [];
 
+    /// <summary>The job types that may be leased in sequences.</summary>
+    public string[] OrderedTypes { get; init; } = [];
+
+    /// <summary>How many consecutive jobs a group gets before the next group, or 0 if the groups alternate.</summary>
+    public int BatchSize { get; init; }
+
     public bool HasRoom => !_hasEnded && Granted.Count < MaxJobs + Prefetch;
 
     /// <summary>Adds the job, or ends the request if the job would have to wait in the worker and must not.</summary>
     public bool TryAdd(ModelJob job)
     {
         _hasUrgentAck |= job.Failures + 1 >= job.MaxAttempts || (IsSerial(job) && !HasBacklog(job));
+        _hasUrgentAck |= BatchSize > 1 && job.Group is not null && IsOrdered(job);
         _hasEnded = Granted.Count >= MaxJobs && (_hasUrgentAck || MustStartAtOnce(job));
         if (!_hasEnded)
             Granted.Add(job);
         return !_hasEnded;
     }
+
+    public bool IsOrdered(ModelJob job) => OrderedTypes.Any(type => type == "*" || type == (string?)job.Spec.Content["type"]);
 
     private static bool IsSerial(ModelJob job) => job is { Group: not null, Queue.Settings.GroupConcurrency: 1 };
 

@@ -47,15 +47,4 @@ public sealed partial class JobModel
             Coverage.Add($"resume states cleared by {by}");
         job.ResumeState = null;
     }
-
-    /// <summary>Counts an event once for each of the features of long jobs that the job uses.</summary>
-    private void CoverLongJob(ModelJob job, string what)
-    {
-        if (job.ResumeState is not null)
-            Coverage.Add($"{what} with a resume state");
-        if (job.IsExternal)
-            Coverage.Add($"{what} of an external job");
-        if (job.Waits.Count > 0)
-            Coverage.Add($"{what} after a waiting release");
-    }
 }

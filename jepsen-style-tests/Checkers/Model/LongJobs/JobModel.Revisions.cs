@@ -9,7 +9,7 @@ public sealed partial class JobModel
     {
         if ((job.Payload, job.PayloadKind, job.Spec.Type) == (given.Payload, given.PayloadKind, type))
         {
-            CoverLongJob(job, "identical payload");
+            Coverage.AddLongJob(job, "identical payload");
             return;
         }
 

@@ -26,4 +26,25 @@ public sealed class ModelCoverage
     public override string ToString() =>
         $"{string.Join("; ", _jobs.Select(pair => $"{pair.Key} {pair.Value}"))}; "
         + $"{InterleavedCommands} client commands were interleaved with the steps of an operation";
+
+    /// <summary>Counts an event once for each of the features of long jobs that the job uses.</summary>
+    internal void AddLongJob(ModelJob job, string what)
+    {
+        if (job.ResumeState is not null)
+            Add($"{what} with a resume state");
+        if (job.IsExternal)
+            Add($"{what} of an external job");
+        if (job.Waits.Count > 0)
+            Add($"{what} after a waiting release");
+    }
+
+    internal void AddPrefetch(ModelJob job)
+    {
+        Add("prefetch");
+        if (job.AnyGroup is not null)
+            Add("prefetch with a group");
+        if (job.Spec.TimeoutMs is not null)
+            Add("prefetch with a timeout");
+        AddLongJob(job, "prefetch");
+    }
 }

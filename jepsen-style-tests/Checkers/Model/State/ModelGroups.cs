@@ -79,17 +79,34 @@ internal sealed class ModelGroups(Func<string, long> numberOf, Func<ulong, Model
         job.GroupWaitPosition = 0;
     }
 
-    /// <summary>Adds the groups' next jobs to a request, in rounds. The caller grants each before it asks for another.</summary>
-    public IEnumerable<ModelJob> Successors(ModelLease request, string[] types, Func<ModelJob, bool> isAvailable)
+    /// <summary>Returns whether the job is in an ordered batch with an earlier job that is unfinished.</summary>
+    public bool HasEarlierMember(ModelJob job, IEnumerable<ModelJob> jobs) =>
+        job.KeptPosition != 0
+        && jobs.Any(other =>
+            other is { KeptPosition: not 0, IsRemoved: false }
+            && other.KeptPosition < job.KeptPosition
+            && other.Queue == job.Queue
+            && numberOf(other.Group!) == numberOf(job.Group!)
+        );
+
+    /// <summary>
+    /// Adds the groups' next jobs to a request, in rounds. With a batch size, only the last job's group takes part. The caller
+    /// grants each job before it asks for another.
+    /// </summary>
+    public IEnumerable<ModelJob> Successors(ModelLease request, Func<ModelJob, bool> isAvailable)
     {
+        int maxJobs = Math.Min(
+            request.MaxJobs,
+            request.BatchSize > 0 ? request.Granted.Count - 1 + request.BatchSize : int.MaxValue
+        );
         var heads = new Queue<ModelJob>(
-            request.Granted.Where(head =>
+            (request.BatchSize > 0 ? request.Granted.TakeLast(1) : request.Granted).Where(head =>
                 head is { Group: not null, Attempt: 1, MaxAttempts: > 1, AllLimits.Count: 0, Queue.Settings.GroupConcurrency: 1 }
                 && head.Queue.GroupSlots[head.Group] == 1
-                && types.Any(type => type == "*" || type == TypeOf(head))
+                && request.IsOrdered(head)
             )
         );
-        while (request.HasRoom && request.Granted.Count < request.MaxJobs && heads.TryDequeue(out ModelJob? head))
+        while (request.HasRoom && request.Granted.Count < maxJobs && heads.TryDequeue(out ModelJob? head))
         {
             ModelJob? next = WaitingWith(head).FirstOrDefault();
             if (

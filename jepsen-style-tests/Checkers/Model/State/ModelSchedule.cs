@@ -35,6 +35,17 @@ public sealed class ModelSchedule
     /// <summary>The time for which the schedule's timer is set, or null if it is not set.</summary>
     internal long? TimerAt { get; set; }
 
+    /// <summary>
+    /// Returns the job of the occurrence before <see cref="Times"/>. Its unique window begins at that occurrence, and ends just
+    /// before the next one if it would pass it by at most an hour and 5%.
+    /// </summary>
+    internal PlainJob JobAt(long time, long now)
+    {
+        long excessMs = Spec.Job.WindowMs - (Times[0] - time);
+        bool isShortened = excessMs is >= 0 and <= 3_600_000 && 100 * excessMs <= 5 * Spec.Job.WindowMs;
+        return Spec.Job with { WindowMs = Math.Max(0, (isShortened ? Times[0] - 1 : time + Spec.Job.WindowMs) - now) };
+    }
+
     public override string ToString() =>
         Text(
             Name,

@@ -447,7 +447,8 @@ internal static class CommandText
             command.PullAheadMs,
             KeyOf(command.Envelope),
             prefetch,
-            types?.ToArray()
+            types?.ToArray(),
+            command.OrderedBatchSize
         );
     }
 

@@ -33,6 +33,7 @@ internal sealed partial class LeaseLoop(
     private TimeSpan _wait = options.StopWhenEmpty ? TimeSpan.Zero : options.MaxWaitTime;
     private long _prefetchFrom;
     private long _orderedBatchesFrom;
+    private long _orderedBatchSizeFrom;
 
     /// <summary>The backoff before the next lease request, or null if the last request succeeded.</summary>
     private TimeSpan? _backoff;
@@ -193,6 +194,10 @@ internal sealed partial class LeaseLoop(
     private static bool IsTransient(RaftQueueException exception) =>
         exception.IsOutcomeUnknown || exception.Status is 0 or 429 or >= 500;
 
+    /// <summary>Returns whether the cluster or the node is too old for a field.</summary>
+    private static bool Lacks(RaftQueueException exception, string pointer) =>
+        exception.Code == "upgrade_required" || exception.Errors.Any(error => error.Pointer == pointer);
+
     private LeaseRequest CreateRequest(WorkerStep step)
     {
         int maxJobs = (int)Math.Min(Math.Min(step.FreeSlots, _remaining), MaxJobsPerRequest);
@@ -200,6 +205,8 @@ internal sealed partial class LeaseLoop(
         IEnumerable<object> items = step.Outcomes.Take(MaxJobsPerRequest).Select(outcome => outcome.Item);
         items = items.Take(client.Leases.CountThatFit(items));
         TimeSpan wait = step.Queues.Count < options.Queues.Count && _wait > MaxPartialWait ? MaxPartialWait : _wait;
+        bool isOrdered = Environment.TickCount64 >= _orderedBatchesFrom;
+        int? batchSize = isOrdered && Environment.TickCount64 >= _orderedBatchSizeFrom ? options.OrderedBatchSize : null;
         return new LeaseRequest(step.Queues)
         {
             MaxJobs = maxJobs,
@@ -210,7 +217,8 @@ internal sealed partial class LeaseLoop(
             // request after a failure, which checks whether the cluster has recovered, or one that omits a throttled queue.
             Wait = step.Outcomes.Count > 0 || step.IsThrottled || _backoff is not null ? TimeSpan.Zero : wait,
             Worker = options.Name,
-            OrderedBatchTypes = Environment.TickCount64 < _orderedBatchesFrom ? null : options.OrderedBatchTypes,
+            OrderedBatchTypes = isOrdered ? options.OrderedBatchTypes : null,
+            OrderedBatchSize = batchSize > MaxJobsPerRequest ? MaxJobsPerRequest : batchSize,
             PullAhead = runner.MayPullAhead ? options.PullAhead : null,
             Finish =
                 step.Outcomes.Count == 0
@@ -247,10 +255,12 @@ internal sealed partial class LeaseLoop(
         {
             _prefetchFrom = Environment.TickCount64 + PrefetchPauseMs;
         }
+        catch (RaftQueueException exception) when (request.OrderedBatchSize is not null && Lacks(exception, "/orderedBatchSize"))
+        {
+            _orderedBatchSizeFrom = Environment.TickCount64 + OrderedBatchesPauseMs;
+        }
         catch (RaftQueueException exception)
-            when (request.OrderedBatchTypes is not null
-                && (exception.Code == "upgrade_required" || exception.Errors.Any(error => error.Pointer == "/orderedBatchTypes"))
-            )
+            when (request.OrderedBatchTypes is not null && Lacks(exception, "/orderedBatchTypes"))
         {
             _orderedBatchesFrom = Environment.TickCount64 + OrderedBatchesPauseMs;
             options.OnError?.Invoke(new("upgrade_required", $"Ordered batches have one job each for now. {exception.Message}"));

@@ -1,9 +1,9 @@
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Decides when a nominee of <see cref="PermitReservations"/> is overtaken by rivals that need at least as many limits: once
-/// later jobs have taken the last permit of every limit that it lacks. While it still waits for an earlier job, which may run for
-/// hours, a reservation would only leave its other limits idle.
+/// Decides when a nominee of <see cref="PermitReservations"/> is overtaken: once later jobs have taken the last permit of
+/// every limit that it lacks. While it still waits for an earlier job, which may run for hours, a reservation would only leave
+/// its other limits idle. Before <see cref="VersionGates.TreatsAllRivalsAlike"/>, one later job with fewer limits sufficed.
 /// </summary>
 internal static class Overtaking
 {

@@ -4,9 +4,9 @@ namespace RaftQueue.Jobs;
 /// <remarks>
 /// A lease request picks the first such job of its queue, called the nominee, and registers it as waiting at each of its limits.
 /// This registration is called a claim. The nominee claims all of its limits or none, so the claims of one shard cannot deadlock
-/// (across shards, see <see cref="BorrowedClaims"/>). A claim has no effect until a later job that needs fewer permits takes the
-/// last permit of one of these limits, or until other later jobs overtake it (<see cref="Overtaking"/>). Each limit then reserves
-/// a permit for the nominee, which is leased as soon as it has them all. Claims expire unless lease requests renew them.
+/// (across shards, see <see cref="BorrowedClaims"/>). A claim has no effect until later jobs overtake the nominee
+/// (<see cref="Overtaking"/>). Each limit then reserves a permit for the nominee, which is leased as soon as it has them all.
+/// Claims expire unless lease requests renew them.
 /// </remarks>
 internal sealed class PermitReservations(ShardState state, PermitFetches fetches) : JobStorePart(state)
 {
@@ -145,7 +145,7 @@ internal sealed class PermitReservations(ShardState state, PermitFetches fetches
     private bool RecordLastPermit(in JobRecord job, in JobRecord nominee, ReadOnlySpan<byte> name)
     {
         bool isLater = Precedes(nominee, job);
-        if (isLater && PermitsOf(job).Count < PermitsOf(nominee).Count)
+        if (!_state.Gates.TreatsAllRivalsAlike && isLater && PermitsOf(job).Count < PermitsOf(nominee).Count)
         {
             LimitWaitLists lists = _queues.At(nominee.Queue).Limited;
             (lists.IsOvertaken, lists.LostLimits) = (true, _state.Gates.ReservesAgainstAllRivals ? Overtaking.AllLimits : 0);

@@ -132,6 +132,11 @@ internal static class Outcomes
             {
                 IsFinal = true,
             },
+            ResultCode.HasMessages => new Problem(
+                ProblemCode.WrongState,
+                "The job has messages. To change its payload or run it again after success, set messages to \"keep\", so that "
+                    + "it receives them again from the first, or to \"delete\". Any other retry can only keep them."
+            ),
             ResultCode.MailboxFull => new Problem(
                 ProblemCode.PayloadTooLarge,
                 "A job holds at most 1,000 messages and 4 MiB. To make room, its handler must receive them and reschedule it."

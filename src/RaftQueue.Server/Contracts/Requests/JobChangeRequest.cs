@@ -21,7 +21,8 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
         "delayMs",
         "runAt",
         "tags",
-        "resumeState"
+        "resumeState",
+        "messages"
     )
     {
         UnknownFieldMessage = "This field cannot be changed",
@@ -31,6 +32,8 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
 
     /// <summary>The job fields that the request changes.</summary>
     public ChangedFields Changed { get; private set; }
+
+    public MessageChoice Messages { get; private set; }
 
     /// <summary>The parsed change, or null if the body is invalid.</summary>
     public JobChange? Change { get; private set; }
@@ -46,7 +49,9 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
         while (members.Next(ref reader, out string name))
         {
             Changed |= FieldOf(name);
-            if (name != "resumeState")
+            if (name == "messages")
+                Messages = RetryRequest.ReadMessageChoice(ref reader, _errors);
+            else if (name != "resumeState")
                 parser.ReadField(ref reader, ref job, name);
             else if (!reader.TryTakeNull())
                 FieldReading.Reject(
@@ -58,11 +63,13 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
         }
 
         parser.Finish(ref job);
+        if (Messages != MessageChoice.None && !Changed.HasFlag(ChangedFields.Payload))
+            _errors.Add("messages", "Requires a new payload.");
         if (Changed == ChangedFields.None && !_errors.Any)
             _errors.Add($"Must change at least one field; {Names.Hint}.");
         if (_errors.Any)
             return;
-        Change = new JobChange(scratch.Command, key, id, ifVersion, Changed, job);
+        Change = new JobChange(scratch.Command, key, id, ifVersion, Changed, job, Messages);
     }
 
     /// <summary>

@@ -1,7 +1,7 @@
 // Shows the message that a job awaits, and the messages that it has.
 import { html } from '../lib/preact.js';
-import { get, useLive } from '../api.js';
-import { dateTime } from '../format.js';
+import { change, get, useLive } from '../api.js';
+import { dateTime, plural } from '../format.js';
 import { compact, inside } from '../json.js';
 import { Failure, Time } from '../parts.js';
 import { Value } from './state.js';
@@ -15,6 +15,30 @@ const parseMessages = (text) =>
 const readMessages = (path) => get(path, parseMessages);
 
 export const useMessages = (jobPath) => useLive(`${jobPath}/messages`, 3000, readMessages);
+
+/** Asks what happens to the messages of a job that starts over. Neither choice is preselected, because both can do harm. */
+export const MessageChoice = ({ count, choice, setChoice }) =>
+  count > 0 &&
+  html`
+    <div class="field">
+      <label for="message-choice">The job has ${plural(count, 'message')}</label>
+      <select id="message-choice" required value=${choice} onChange=${(event) => setChoice(event.target.value)}>
+        <option value="" disabled>Choose what happens to them</option>
+        <option value="keep">Keep them: the job receives them again</option>
+        <option value="delete">Delete them</option>
+      </select>
+    </div>`;
+
+/** Sends a change or a retry, whose other members are given as JSON text. Before cluster version 4, messages are deleted. */
+export async function changeWithMessages(method, path, members, choice, version) {
+  const send = (all) => change(method, path, `{${all.join(',')}}`, version);
+  try {
+    return await send(choice ? [...members, `"messages":"${choice}"`] : members);
+  } catch (problem) {
+    if (problem.code !== 'upgrade_required' || choice !== 'delete') throw problem;
+    return await send(members);
+  }
+}
 
 export const AwaitedMessage = ({ job }) =>
   job.awaitMessage &&

@@ -13,7 +13,7 @@ import { Operation } from '../operation.js';
 import { Action, Copyable, Failure, Heading, State, Time, deadReasons, breakable } from '../parts.js';
 import { PayloadForm } from '../payload-form.js';
 import { ExternalButtons } from '../resume/external.js';
-import { AwaitedMessage, Messages } from '../resume/messages.js';
+import { AwaitedMessage, changeWithMessages, MessageChoice, Messages, useMessages } from '../resume/messages.js';
 import { CurrentSleep, earlyRunQuestion } from '../resume/sleep.js';
 import { ResumeState } from '../resume/state.js';
 import { CurrentWait, openWaitOf } from '../resume/waits.js';
@@ -140,6 +140,8 @@ function Buttons({ job, path, refresh }) {
     await change(method, where, body);
     await refresh();
   };
+  const messageCount = useMessages(path).data?.length ?? 0;
+  const [choice, setChoice] = useState('');
   const retry = act('POST', `${path}/retry`);
   const cancel = {
     title: 'Cancel this job?',
@@ -159,7 +161,12 @@ function Buttons({ job, path, refresh }) {
     text: job.external
       ? 'The job has already succeeded. It will wait for another event.'
       : 'The job has already succeeded. Its side effects will be repeated.',
+    details: html`<${MessageChoice} count=${messageCount} choice=${choice} setChoice=${setChoice} />`,
     yes: 'Run again',
+  };
+  const runAgain = async () => {
+    await changeWithMessages('POST', `${path}/retry`, [], choice);
+    await refresh();
   };
   const reopen = isRejected(job) && {
     title: 'Reopen this job?',
@@ -177,7 +184,7 @@ function Buttons({ job, path, refresh }) {
       (job.state === 'dead' || job.state === 'cancelled') &&
       html`<${Action} key="retry" kind="main" press=${retry} question=${reopen}>Retry<//>`
     }
-    ${job.state === 'succeeded' && html`<${Action} key="again" press=${retry} question=${again}>Run again<//>`}
+    ${job.state === 'succeeded' && html`<${Action} key="again" press=${runAgain} question=${again}>Run again<//>`}
     ${
       !job.finishedAt &&
       !job.cancelRequested &&

@@ -61,7 +61,8 @@ internal static class JobCommand
                 EnqueueCommand.Text,
                 EnqueueCommand.Priority,
                 EnqueueCommand.Delay,
-                ClearResumeState
+                ClearResumeState,
+                JobRetryCommand.Messages
             )
         );
         command.Add(JobCompleteCommand.Build());
@@ -135,6 +136,7 @@ internal static class JobCommand
             Priority = parsed.GetValue(EnqueueCommand.Priority),
             Delay = parsed.GetValue(EnqueueCommand.Delay),
             ClearResumeState = parsed.GetValue(ClearResumeState),
+            Messages = JobRetryCommand.MessagesOf(parsed),
         };
 
     private static async Task<int> ShowAsync(ClientCommand run, string id, TimeSpan wait)

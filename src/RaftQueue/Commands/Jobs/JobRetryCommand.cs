@@ -20,22 +20,35 @@ internal static class JobRetryCommand
         Description = "With --from-step, also forget later steps that have finished. Their effects are not undone.",
     };
 
+    internal static readonly Option<string?> Messages = new Option<string?>("--messages")
+    {
+        Description = "Whether a job that starts over receives its messages again (keep) or loses them (delete).",
+    }.AcceptOnlyFromAmong("keep", "delete");
+
+    internal static MessageHandling? MessagesOf(ParseResult parsed) =>
+        parsed.GetValue(Messages) is { } choice ? Enum.Parse<MessageHandling>(choice, ignoreCase: true) : null;
+
     public static Command Build() =>
         ClientCommand.Build(
             "retry",
             "Make a finished job ready again, whether it succeeded, is dead or was cancelled.",
-            [Id, FromStep, Force],
+            [Id, FromStep, Force, Messages],
             RunAsync
         );
 
     private static async Task<int> RunAsync(ClientCommand run)
     {
         string id = run.Parsed.GetValue(Id)!;
+        MessageHandling? messages = MessagesOf(run.Parsed);
+        if (messages is not null && run.Parsed.GetValue(FromStep) is not null)
+            throw new UsageException("--messages cannot be combined with --from-step, which keeps them.");
         if (run.Parsed.GetValue(FromStep) is { } step)
             return await run.Client.GetJobAsync(id) is { } job ? await RetryFromAsync(run, job, step) : JobCommand.NotFound(id);
         if (run.Parsed.GetValue(Force))
             throw new UsageException("--force requires --from-step.");
-        JobInfo? retried = await run.Client.RetryAsync(id);
+        JobInfo? retried = await (
+            messages is { } choice ? run.Client.RetryWithMessagesAsync(id, choice) : run.Client.RetryAsync(id)
+        );
         if (retried is { State: JobState.Blocked })
             WarnOfFailedDependencies(retried);
         return await JobCommand.ConfirmAsync(run, id, retried);

@@ -35,6 +35,10 @@ class _Request:
         body = encode({**self.fields, "waitMs": wait_ms})
         return b'%b,"finish":%b}' % (body[:-1], self.finish) if self.finish else body
 
+    def is_too_new(self, field: str, error: RaftQueueError) -> bool:
+        """Returns whether the cluster or the node may have rejected the request because it is too old for this field."""
+        return field in self.fields and (error.code == "upgrade_required" or f"/{field}" in error.pointers)
+
 
 class LeaseLoop:
     """Sends one lease request at a time, with the outcomes that are ready. `fields` are the worker's settings."""
@@ -46,6 +50,7 @@ class LeaseLoop:
         self._fields = fields
         self._keyed = True
         self._sequences_from = 0.0
+        self._batch_size_from = 0.0
         self._unanswered: _Request | None = None
         self._was_rejected = False
         self._has_prefetched = False
@@ -111,8 +116,11 @@ class LeaseLoop:
             fields["queues"] = [
                 each for each in fields["queues"] if (each if isinstance(each, str) else each["name"]) not in blocked
             ]
+        batch_size = fields.pop("orderedBatchSize", None)
         if time.monotonic() < self._sequences_from:
             del fields["orderedBatchTypes"]
+        elif batch_size and time.monotonic() >= self._batch_size_from:
+            fields["orderedBatchSize"] = min(batch_size, _MAX_JOBS)
         if not self._dispatcher.may_pull_ahead:
             fields.pop("pullAheadMs", None)
         if not self._was_rejected and (prefetch := min(self._dispatcher.prefetch.limit, _MAX_JOBS - max_jobs)):
@@ -169,9 +177,9 @@ class LeaseLoop:
             # A request for queues of several shards cannot have a key. Such polls are short, because a stopping worker has to
             # wait for their responses.
             self._keyed = False
-        elif "orderedBatchTypes" in request.fields and (
-            error.code == "upgrade_required" or "/orderedBatchTypes" in error.pointers
-        ):
+        elif request.is_too_new("orderedBatchSize", error):
+            self._batch_size_from = time.monotonic() + _SEQUENCE_PAUSE_SECONDS
+        elif request.is_too_new("orderedBatchTypes", error):
             logger.warning("Ordered batches have one job each for now. %s", error)
             self._sequences_from = time.monotonic() + _SEQUENCE_PAUSE_SECONDS
         elif request.finish or "prefetch" in request.fields:

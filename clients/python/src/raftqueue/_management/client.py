@@ -75,13 +75,15 @@ class Management(abc.ABC):
         }
         return self._list("jobs", lambda data: Job(**job_fields(data)), **without_none(query))
 
-    async def retry_job(self, job_id: str) -> Job:
+    async def retry_job(self, job_id: str, *, messages: Literal["keep", "delete"] | None = None) -> Job:
         """Runs a dead, cancelled or succeeded job again, with all of its attempts.
 
         Raises `UniqueConflictError` if another job has taken its unique key. Fails with the code `wrong_state` if the job is
-        scheduled, ready or running.
+        scheduled, ready or running. A succeeded job that has messages needs `messages` (preview): with "keep", its handler
+        receives them again.
         """
-        return Job(**job_fields(await self._request("POST", path_of("jobs", job_id) + "/retry")))
+        body = None if messages is None else encode({"messages": messages})
+        return Job(**job_fields(await self._request("POST", path_of("jobs", job_id) + "/retry", body)))
 
     async def cancel_tree(self, job_id: str) -> str:
         """Starts to cancel a job, the children of its waits at any depth, and their events. Returns the operation's id.

@@ -19,6 +19,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
         "worker",
         "pullAheadMs",
         "orderedBatchTypes",
+        "orderedBatchSize",
         "finish"
     );
     private const int MaxOrderedBatchTypes = 100;
@@ -38,6 +39,8 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     private IdempotencyKey? _finishKey;
 
     public bool UsesOrderedBatches => _orderedBatchTypes is not null;
+
+    public int OrderedBatchSize { get; private set; }
 
     public long WaitMs { get; private set; }
 
@@ -63,6 +66,8 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
             _errors.Add("prefetch", "Cannot be combined with weighted queues, because it would change their shares.");
         if (UsesOrderedBatches && _pullAheadMs > 0)
             _errors.Add("orderedBatchTypes", "Cannot be combined with pullAheadMs.");
+        if (OrderedBatchSize > 0 && !UsesOrderedBatches)
+            _errors.Add("orderedBatchSize", "Requires orderedBatchTypes.");
         if (key is not null && _queues.DistinctBy(queue => QueueName.ShardOf(queue, shards)).Count() > 1)
             _errors.Add(
                 "queues",
@@ -86,6 +91,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
             WaitMs = waitMs,
             PullAheadMs = _pullAheadMs,
             OrderedBatchTypes = _orderedBatchTypes,
+            OrderedBatchSize = OrderedBatchSize,
             Worker = _worker,
             Finish = [.. (Finish ?? []).Select(tokens => tokens.Batch)],
             Key = key,
@@ -121,6 +127,9 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
                 break;
             case "orderedBatchTypes":
                 ReadOrderedBatchTypes(ref reader, name);
+                break;
+            case "orderedBatchSize":
+                OrderedBatchSize = (int)(FieldReading.Integer(ref reader, _errors, name, 1, JobLimits.MaxJobsPerLease) ?? 0);
                 break;
             default:
                 ReadFinish(ref reader, name);

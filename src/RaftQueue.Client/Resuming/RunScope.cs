@@ -34,6 +34,9 @@ internal sealed class RunScope(ResumableRun run, RunScope? parent, string? key)
     /// <summary>The steps that were running when this scope last received a final error. New steps wait for them.</summary>
     public RunScope[] RunningAtFailure { get; set; } = [];
 
+    /// <summary>The <see cref="Environment.TickCount64"/> of that error, from which the limit of their wait counts.</summary>
+    public long FailedAtMs { get; set; }
+
     public StepGate Gate => field ?? LazyInitializer.EnsureInitialized(ref field, () => new StepGate(run.Lock));
 
     /// <summary>Signaled with the handler's token, and at the timeout of this step or an enclosing one.</summary>

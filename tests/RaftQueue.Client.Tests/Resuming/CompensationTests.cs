@@ -22,11 +22,31 @@ public sealed class CompensationTests : ResumingFixture
 
     [Fact]
     [Trait("Category", "Long")]
-    public async Task TheWaitEndsIfTheRunningStepAwaitsTheNewOne()
+    public async Task TheWaitEndsIfTheRunningStepAwaitsTheNewOneAndLaterStepsDoNotWaitAgain()
     {
-        await RunSagaAsync(_refund.Task.Unwrap);
-        AssertSucceeded("reserve", "refund");
-        Assert.Contains("after waiting 60 s", Assert.Single(await WarningsAsync()), StringComparison.Ordinal);
+        var notified = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await RunAsync(async () =>
+        {
+            Task charging = Context.StepAsync("charge", ChargeAsync);
+            await Assert.ThrowsAsync<StepException>(() => Step("reserve", new PermanentFailureException("Sold out")));
+            await Step("refund");
+            _refund.SetResult(Task.CompletedTask);
+            await Step("notify");
+            notified.SetResult();
+            await charging;
+        });
+        AssertSucceeded("reserve", "refund", "notify", "charge");
+        Assert.Equal(
+            2,
+            (await WarningsAsync()).Count(text => text.Contains("60 s after a final error", StringComparison.Ordinal))
+        );
+
+        async Task ChargeAsync()
+        {
+            await _refund.Task;
+            await Task.WhenAny(notified.Task, Task.Delay(30_000));
+            Ran.Add("charge");
+        }
     }
 
     private Task RunSagaAsync(Func<Task> charge) =>

@@ -39,4 +39,26 @@ class CompensationTests(StepCase):
     async def test_the_wait_ends_if_the_charge_awaits_the_refund(self):
         with mock.patch("raftqueue._resuming.steps._MAX_WAIT_SECONDS", 0.1), self.assertLogs("raftqueue") as logs:
             await self.run_saga(None)
-        self.assertIn("after waiting 0.1 s", "".join(logs.output))
+        self.assertIn("0.1 s after a final error", "".join(logs.output))
+
+    async def test_later_steps_do_not_wait_again(self):
+        async def handle(job):
+            refunded, notified = asyncio.Event(), asyncio.Future()
+
+            async def charge():
+                await refunded.wait()
+                await asyncio.wait([notified], timeout=2)
+                self.effects.append("charge")
+
+            charging = asyncio.create_task(job.step_async("charge", charge))
+            try:
+                await self.step_async(job, "reserve", PermanentError("Sold out"))
+            except StepError:
+                await self.step_async(job, "refund")
+                refunded.set()
+                notified.set_result(await self.step_async(job, "notify"))
+            await charging
+
+        with mock.patch("raftqueue._resuming.steps._MAX_WAIT_SECONDS", 3), self.assertLogs("raftqueue"):
+            await self.result(await self.begin(handle))
+        self.assertEqual(["reserve", "refund", "notify", "charge"], self.effects)

@@ -35,9 +35,18 @@ describe("a refund", { concurrency: true }, () => {
     });
   }
 
-  test("starts after a minute if the charge awaits it", async (t) => {
-    const { id, state } = await runSaga(t, ({ refund }) => refund);
-    assert.equal(state, "succeeded");
-    assert.match(String(await warningsOf(id)), /after waiting 60 s/);
+  test("starts after a minute if the charge awaits it, and the next step does not wait again", async (t) => {
+    const { id, state, effects } = await runToEnd(t, async ({ step }) => {
+      const [refunded, notified] = [gate(), gate()];
+      const charge = () => refunded.opened.then(() => Promise.race([notified.opened, delay(30_000, null, { ref: false })]));
+      const charging = step("charge", charge);
+      await step("reserve", failing(new PermanentError("Sold out"))).catch(() => step("refund"));
+      refunded.open();
+      await step("notify");
+      notified.open();
+      await charging;
+    });
+    assert.deepEqual([state, effects], ["succeeded", ["refund", "notify", "charge"]]);
+    assert.match(String(await warningsOf(id)), /60 s after a final error/);
   });
 });

@@ -10,6 +10,7 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
 
     private readonly RunScope _step = new(run, run.Scope, Keys.Step(name));
     private RunScope[] _predecessors = [];
+    private long _waitsUntilMs;
     private bool _hadProgressed;
     private CancellationToken _heldUntil;
     private long _durationMs;
@@ -81,6 +82,7 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
         run.ThrowIfEnding();
         _hadProgressed = run.HasProgressed;
         _predecessors = Array.FindAll(Caller.RunningAtFailure, Caller.PendingSteps.Contains);
+        _waitsUntilMs = Caller.FailedAtMs + (MaxWaitSeconds * 1000);
         ResumeDocument marked = run.Failures.MarkContinued(run.Document);
         ResumeDocument numbered = run.Failures.NumberCall(marked, _step.Key!);
         if (!ReferenceEquals(marked, run.Document))
@@ -152,7 +154,7 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
     {
         Task ended = Task.WhenAll(_predecessors.Select(each => each.Ended.Task));
         await ended
-            .WaitAsync(TimeSpan.FromSeconds(MaxWaitSeconds), Caller.Token)
+            .WaitAsync(TimeSpan.FromMilliseconds(Math.Max(0, _waitsUntilMs - Environment.TickCount64)), Caller.Token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         // A predecessor that has failed the attempt runs again, so this step must wait in the next run.
@@ -161,7 +163,7 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
         if (Array.Find(_predecessors, each => !each.Ended.Task.IsCompleted) is { } running)
             run.Log.Warn(
                 "step_overlaps",
-                $"starts {_step} after waiting {MaxWaitSeconds} s for {running}, which is still running."
+                $"starts {_step} beside {running}, which is still running {MaxWaitSeconds} s after a final error."
             );
     }
 

@@ -35,6 +35,7 @@ internal sealed class StepFailures(ResumableRun run)
             _overtaken.Add(sibling);
         }
 
+        step.Parent.FailedAtMs = Environment.TickCount64;
         step.Parent.RunningAtFailure = [.. step.Parent.PendingSteps.Where(each => each != step && !each.IsReplayed)];
         string name = Keys.NameOf(step.Key!);
         _delivered.Add(name);

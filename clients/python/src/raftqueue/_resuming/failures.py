@@ -1,6 +1,7 @@
 """Decides whether the error of a step is final, and keeps the final ones for later runs."""
 
 import contextlib
+import time
 
 from .._error_text import describe, message_of
 from .._errors import PermanentError, StepError
@@ -58,6 +59,7 @@ class Failures:
         name, enclosing = call.key.name, set(call.scope.lineage())
         self._pending_at[name] = {key.name for key, other in self._control.calls.items() if other.body not in enclosing}
         self._delivered[name] = call.scope
+        call.scope.failed_at = time.monotonic()
         call.scope.running_at_failure = [other for other in call.scope.calls.values() if not other.is_replayed]
         return StepError(name, record["type"], record["message"], record.get("details"))
 

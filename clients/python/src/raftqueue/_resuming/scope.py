@@ -48,6 +48,7 @@ class Scope:
         keys: The keys that were used here and that no cursor contains yet, each with its tick.
         calls: The steps that were called here and have not returned.
         running_at_failure: The steps that were running when this scope last received a final error.
+        failed_at: When it received that error, in monotonic seconds.
         cancelled: A step or wait that was cancelled here in a way that a later run might not repeat.
         is_interrupted: Whether the error that ends the run was raised here, so that the code may have skipped work.
         is_abandoned: Whether the step with this body was cancelled.
@@ -62,6 +63,7 @@ class Scope:
     keys: dict[Key, int] = field(default_factory=dict)
     calls: dict[Key, "Call"] = field(default_factory=dict)
     running_at_failure: list["Call"] = field(default_factory=list)
+    failed_at: float = 0
     unstarted: UnstartedCalls = field(default_factory=UnstartedCalls)
     cursors: dict[Key, Iteration] = field(default_factory=dict)
     cancelled: Key | None = None

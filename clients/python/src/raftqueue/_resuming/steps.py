@@ -3,6 +3,7 @@
 import asyncio
 import concurrent.futures
 import math
+import time
 from collections.abc import Callable
 from typing import Any
 
@@ -97,7 +98,7 @@ class Steps:
         control = self._control
         with control.inside(call.body):
             if call.predecessors:
-                concurrent.futures.wait([other.ended for other in call.predecessors], _MAX_WAIT_SECONDS)
+                concurrent.futures.wait([other.ended for other in call.predecessors], _seconds_left(call))
                 self._end_wait(call)
             if self._stored_sequence < control.decided_sequence:
                 control.call(self._store(is_before_step=True))
@@ -114,7 +115,7 @@ class Steps:
         with control.inside(call.body):
             await self.after_replays(is_body=True)
             if call.predecessors:
-                await asyncio.wait([asyncio.wrap_future(other.ended) for other in call.predecessors], timeout=_MAX_WAIT_SECONDS)
+                await asyncio.wait([asyncio.wrap_future(other.ended) for other in call.predecessors], timeout=_seconds_left(call))
                 self._end_wait(call)
             if self._stored_sequence < control.decided_sequence:
                 await control.call_async(self._store(is_before_step=True))
@@ -145,8 +146,8 @@ class Steps:
             control.suspend_if_stopping()
         if running := next((other.key for other in call.predecessors if not other.ended.done()), None):
             control.warn_in_both_logs(
-                f"The step {call.key.quoted} starts after waiting {_MAX_WAIT_SECONDS} s for the step {running.quoted}, "
-                "which is still running."
+                f"The step {call.key.quoted} starts beside the step {running.quoted}, "
+                f"which is still running {_MAX_WAIT_SECONDS} s after a final error."
             )
 
     async def _let_tasks_start(self, call: Call) -> None:
@@ -166,6 +167,11 @@ class Steps:
         if control.failure:
             raise control.failure
         self._stored_sequence = max(self._stored_sequence, sequence)
+
+
+def _seconds_left(call: Call) -> float:
+    """The limit counts from the error, so that an unrelated long step delays its siblings only once."""
+    return max(0, call.scope.failed_at + _MAX_WAIT_SECONDS - time.monotonic())
 
 
 def running_loop() -> asyncio.AbstractEventLoop | None:

@@ -32,6 +32,7 @@ export class Failures {
   /** Builds the error from the stored record, so that it is the same in every run. */
   deliver(name: string, failure: StoredFailure, scope: Scope): StepError {
     this.#delivered.set(name, { tick: this.#scopes.tick(), scope });
+    scope.failedAtMs = performance.now();
     scope.runningAtFailure = [...scope.running].filter((step) => step.isStep && !step.isReplay);
     return new StepError(name, failure.type, failure.message, failure.details);
   }

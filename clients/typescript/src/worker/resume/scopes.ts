@@ -29,6 +29,8 @@ export class Scope {
   isReplay = false;
   /** The steps that were running when this code last received a final error. Its new steps wait for them. */
   runningAtFailure: Scope[] = [];
+  /** The `performance.now()` of that error, from which the limit of their wait counts. */
+  failedAtMs = 0;
   readonly calledAtMs = performance.now();
   /** This step's position among the `stepCalls` of its parent. */
   callNumber = 0;

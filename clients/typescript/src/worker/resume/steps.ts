@@ -95,7 +95,7 @@ class StepAttempt {
     const parent = this.#scope.parent!;
     const overdue = deferred();
     const cleanups = [
-      after(MAX_WAIT_SECONDS * 1000, overdue.resolve),
+      after(Math.max(0, parent.failedAtMs + MAX_WAIT_SECONDS * 1000 - performance.now()), overdue.resolve),
       onAbort(parent.signal ?? this.#run.inputs.signal, overdue.resolve),
     ];
     await Promise.race([Promise.all(predecessors.map((step) => step.closed.promise)), overdue.promise]);
@@ -105,8 +105,8 @@ class StepAttempt {
     this.#throwIfEnclosingTimedOut();
     const running = predecessors.find((step) => parent.running.has(step));
     if (!running) return;
-    const wait = `${MAX_WAIT_SECONDS} s for the ${describeKey(running.key!)}`;
-    this.#run.warn(`The ${describeKey(this.#key)} starts after waiting ${wait}, which is still running.`);
+    const overlap = `The ${describeKey(this.#key)} starts beside the ${describeKey(running.key!)}`;
+    this.#run.warn(`${overlap}, which is still running ${MAX_WAIT_SECONDS} s after a final error.`);
   }
 
   /** Throws if the body was interrupted, which is not an error of the step. */

@@ -17,6 +17,17 @@ public sealed class MessageTests
         Assert.Null(await context.ReceiveAsync<Purchase>("second", "paid", Day));
     }
 
+    [Fact]
+    public async Task AContextThatPollsSeesALaterMessage()
+    {
+        var first = new TestJobContext();
+        await first.RunAsync(new PollingHandler(), new Purchase("poll"));
+        var second = new TestJobContext(new() { ResumeState = first.ResumeState });
+        second.AddMessage("paid", 7);
+        await second.RunAsync(new PollingHandler(), new Purchase("poll"));
+        Assert.Equal((true, true), (first.Outcome.IsRelease, second.Outcome.IsSuccess));
+    }
+
     [Theory]
     [InlineData("plain", JobState.Succeeded)]
     [InlineData("race", JobState.Dead)]
@@ -52,6 +63,15 @@ public sealed class MessageTests
         new ServiceCollection().AddLogging().AddJobHandler<Purchase, PurchaseHandler>("q").AddTestQueue().BuildServiceProvider();
 
     public sealed record Purchase(string Pattern);
+
+    private sealed class PollingHandler : IJobHandler<Purchase>
+    {
+        public async Task HandleAsync(Purchase job, JobContext context, CancellationToken cancellationToken)
+        {
+            if (await context.ReceiveAsync<int>("poll", "paid", TimeSpan.Zero) is null)
+                context.Outcome = JobOutcome.Release(Day);
+        }
+    }
 
     public sealed class PurchaseHandler : IJobHandler<Purchase>
     {

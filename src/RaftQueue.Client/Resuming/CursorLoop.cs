@@ -54,6 +54,7 @@ internal sealed class CursorLoop
             // The iteration may be incomplete if the loop has caught an interruption or a cancellation.
             if (_scope.IsInterrupted || _run.HandlerToken.IsCancellationRequested)
                 _run.ThrowIfEnding();
+            _run.Timeouts.Keep(_key);
             _run.RequireNoTransaction(_key);
             RequireFinishedIteration();
             if (position == initial)

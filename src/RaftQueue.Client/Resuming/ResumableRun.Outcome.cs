@@ -125,6 +125,9 @@ internal sealed partial class ResumableRun
         {
             if (_outcome is null && handlerOutcome.IsSuccess)
                 CheckSuccess(handlerOutcome);
+            // A shutdown also releases the job, but through an exception or the run's own outcome.
+            if (_outcome is null && !hasThrown && handlerOutcome is JobOutcome.Return { Started: true })
+                Timeouts.Forget();
             if (handlerOutcome is not JobOutcome.Failure failure)
                 return _outcome ?? handlerOutcome;
             if (_isShownToMiddleware && _outcome is JobOutcome.Failure { Final: false } own && own.Exception != failure.Exception)
@@ -133,13 +136,14 @@ internal sealed partial class ResumableRun
         }
     }
 
-    /// <summary>Lets an operator's retry repeat the failed steps that the handler has not acted on.</summary>
+    /// <summary>Lets an operator's retry repeat the failed steps and the timeouts that the handler has not acted on.</summary>
     public void OnDying()
     {
         lock (Lock)
         {
             if (ReadableDocument?.ForRetry() is { } document)
                 Change(document);
+            Timeouts.Forget();
         }
     }
 

@@ -28,7 +28,7 @@ internal sealed partial class ResumableRun
         _handlerScope = new RunScope(this, parent: null, key: null) { Token = HandlerToken };
         Holds = new StepHolds(this, running.Stopping);
         Log = new StepLog(running);
-        (Names, Failures, Waits, Events) = (new(this), new(this), new(this), new(this));
+        (Names, Failures, Waits, Timeouts, Events) = (new(this), new(this), new(this), new(this), new(this));
     }
 
     /// <summary>
@@ -49,6 +49,8 @@ internal sealed partial class ResumableRun
     public StepLog Log { get; }
 
     public RunWaits Waits { get; }
+
+    public RunTimeouts Timeouts { get; }
 
     public RunEvents Events { get; }
 
@@ -98,6 +100,8 @@ internal sealed partial class ResumableRun
         RunScope scope = Scope;
         if (_outcome is not null || IsCallerClosed)
             ThrowIfDecided();
+        if (Keys.KindOf(key) != "receive")
+            Timeouts.Keep(key);
         if (Keys.KindOf(key) != "cursor")
             RequireNoTransaction(key);
         if (scope.IsListingChildren)
@@ -135,7 +139,10 @@ internal sealed partial class ResumableRun
     public void ForgetNames()
     {
         lock (Lock)
+        {
             Names.FreeAll();
+            Timeouts.OnRestarted();
+        }
     }
 
     /// <summary>Returns the document in which a step or a cursor contains the keys of code that has succeeded.</summary>

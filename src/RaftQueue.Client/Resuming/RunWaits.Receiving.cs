@@ -20,8 +20,16 @@ internal sealed partial class RunWaits
             JsonTypeInfo<T> type = run.TypeInfoOf<T>(given: null, subject);
             StoredReceive? stored = run.Document.Receives.GetOrDefault(name);
             ValidateReceive(call, messageName, timeout, stored);
-            if (stored is { TimedOut: true })
+            call.HasTimedOut = stored is { TimedOut: true };
+            if (call.HasTimedOut)
                 return null;
+            if (stored?.Index is not null)
+            {
+                // A worker of 1.1 has not marked the timeouts that precede a replayed message.
+                lock (run.Lock)
+                    run.Timeouts.Keep(call.Key);
+            }
+
             ListedMessage? message = stored?.Index is { } index
                 ? await FetchAsync(call, messageName, index).ConfigureAwait(false)
                 : await DecideAsync(call, stored ?? new(messageName, run.ClusterTimeMs + (long)timeout.TotalMilliseconds))
@@ -68,6 +76,9 @@ internal sealed partial class RunWaits
             }
 
             run.ThrowIfDecided();
+            call.HasTimedOut = message is null;
+            if (message is not null)
+                run.Timeouts.Keep(call.Key);
             receive = message is null ? receive with { TimedOut = true } : receive with { Index = index };
             ResumeDocument numbered = run.Failures.NumberCall(DocumentWith(name, receive), call.Key);
             run.RecordBranch(run.Failures.MarkContinued(numbered), $"The {Keys.Describe(call.Key)}");

@@ -54,6 +54,12 @@ internal sealed partial class RunWaits
                 // The run that suspended the job had delivered these outcomes before.
                 if (call.Suspension is null && call.HasStarted && run.Scope.Gate.HasReplays)
                     await run.Scope.Gate.NextTurn();
+                if (call.HasTimedOut)
+                {
+                    lock (run.Lock)
+                        run.Timeouts.Add(Keys.NameOf(key));
+                }
+
                 return call.Suspension is { } suspension ? Task.FromException<T>(suspension) : Task.FromResult(result!);
             }
             catch
@@ -150,6 +156,9 @@ internal sealed partial class RunWaits
 
         /// <summary>Whether an earlier run has suspended the job for this call.</summary>
         public bool HasStarted { get; set; }
+
+        /// <summary>Whether the call is a receive that returns a timeout.</summary>
+        public bool HasTimedOut { get; set; }
 
         public int? FollowUps { get; set; }
 

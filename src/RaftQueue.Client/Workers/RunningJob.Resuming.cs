@@ -229,7 +229,8 @@ public sealed partial class RunningJob
 
     /// <summary>
     /// Preview. Returns the job's next unread message with a name, even one that was sent before the job started, or null after
-    /// the timeout. Every later run gets the same outcome. The call waits as <see cref="SleepAsync"/> does, with the same rules.
+    /// the timeout. Every later run gets the same outcome, except that a snooze or a death directly after a timeout makes it look
+    /// again. The call waits as <see cref="SleepAsync"/> does, with the same rules.
     /// </summary>
     /// <typeparam name="T">The type of the payload. If the payload cannot be read as that, the job fails permanently.</typeparam>
     /// <param name="name">Identifies the call. It must be unique among the receives of the run.</param>

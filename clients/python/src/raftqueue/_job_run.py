@@ -27,6 +27,7 @@ from ._models import Json, parse_dependency
 from ._outcomes import UNHANDLED, Reschedule, Snooze, deciding_error, result_error, retry_fields
 from ._resuming.resumable_run import ResumableRun
 from ._resuming.state import parse_state
+from ._resuming.timeouts import forget_timeouts
 from ._running_job import RunningJob
 
 Handler = Callable[[RunningJob], Any]
@@ -410,6 +411,8 @@ class JobRun:
         if error := self.job._check_return(value) or result_error(value):
             return error
         if isinstance(value, Snooze):
+            if self.job._resumable:
+                forget_timeouts(self.job._resumable)
             await self._prepare_release()
             fields = value._fields | self._lease.unsent_state
             return self.job._check_return(value) or await self._finish("release", fields, "The Snooze was rejected")
@@ -475,7 +478,7 @@ class JobRun:
             with job._resumable.lock:
                 note = job._resumable.failures.note_for(error, is_dead=dead)
                 if dead:
-                    job._resumable.failures.prepare_for_retry()
+                    job._resumable.prepare_for_retry()
         fields["error"] = "cancelled" if job.cancel_requested else describe(error, note)
         if job.cancel_requested:
             logger.info("Job %s was cancelled while it was running.", job.id)

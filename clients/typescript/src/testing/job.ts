@@ -102,7 +102,8 @@ async function runToEnd(call: HandlerCall, handler: () => unknown, abandoned: Pr
   try {
     const result = await Promise.race([handler(), abandoned.then((error) => Promise.reject(error))]);
     await call.complete();
-    if (!call.nextRun && call.snoozeMs === undefined) snapshotResult(result);
+    if (call.snoozeMs !== undefined) call.resumable?.forgetTimeouts();
+    else if (!call.nextRun) snapshotResult(result);
     return result;
   } catch (thrown) {
     const error = await call.settle(thrown);

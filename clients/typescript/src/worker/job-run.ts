@@ -150,7 +150,10 @@ export class JobRun {
         const message = `${this.#name} was ${nextRun ? "rescheduled" : "snoozed"}, so its result is discarded.`;
         this.#worker.logger.warn(message, about(this.#job));
       }
-      if (snoozeMs !== undefined) return { verb: "release", fields: { delayMs: snoozeMs, started: true, reason: SNOOZE_REASON } };
+      if (snoozeMs !== undefined) {
+        resumable?.forgetTimeouts();
+        return { verb: "release", fields: { delayMs: snoozeMs, started: true, reason: SNOOZE_REASON } };
+      }
       let then = followUps.length > 0 ? [...followUps] : undefined;
       if (then && wrapsEnqueues) then = await Promise.all(then);
       resumable?.warnOfUnreplayedSteps();

@@ -13,6 +13,13 @@ test("a test job receives its messages, and then times out at once", async () =>
   assert.equal(await job.receive("second", "paid", options), null);
 });
 
+test("a test job that polls sees a later message", async () => {
+  const poll = async (job) => (await job.receive("poll", "paid", options))?.payload ?? job.snooze({ delayMs: 1 });
+  const first = testJob();
+  await first.run(poll);
+  assert.equal(await testJob({ resumeState: first.savedState, messages: { paid: [7] } }).run(poll), 7);
+});
+
 test("a cursor skips its receives without losing their positions", async () => {
   const [queue, seen] = [uniqueName(), []];
   const { id } = await client.enqueue(queue, { type: "task" });

@@ -3,4 +3,11 @@ namespace RaftQueue.Client;
 /// <summary>A receive in a <see cref="ResumeDocument"/>. It is still waiting unless it has an index or has timed out.</summary>
 /// <param name="Message">The name of the message.</param>
 /// <param name="Deadline">The end of the wait, in Unix milliseconds.</param>
-internal sealed record StoredReceive(string Message, long Deadline, int? Index = null, bool? TimedOut = null);
+/// <param name="Continued">True if the handler has acted on the timeout, so that it is never forgotten.</param>
+internal sealed record StoredReceive(
+    string Message,
+    long Deadline,
+    int? Index = null,
+    bool? TimedOut = null,
+    bool? Continued = null
+);

@@ -9,6 +9,7 @@ from .names import Names
 from .run_control import RunControl
 from .scope import Iteration, Key
 from .state import StateError
+from .timeouts import keep_timeouts
 from .transactions import require_no_transaction
 
 _T = TypeVar("_T")
@@ -57,6 +58,7 @@ class Cursor(Generic[_T]):
         with control.transaction():
             if scope.is_interrupted or scope.has_ended or scope.is_cancelled or control.failure or control.run.is_cancelled:
                 control.raise_if_ended()  # The caller may be a `finally` block of an unfinished iteration.
+            keep_timeouts(control)
             require_no_transaction(key)
             if control.scope is not scope:
                 raise StateError(

@@ -3,6 +3,7 @@
 from .run_control import RunControl
 from .scope import Key, Scope
 from .state import StateError
+from .timeouts import keep_timeouts
 from .transactions import require_no_transaction
 
 
@@ -16,6 +17,8 @@ class Names:
         """Reserves a name for this run, and returns the caller's scope."""
         control, (kind, name) = self._control, key
         control.raise_if_ended()
+        if kind != "receive":
+            keep_timeouts(control)
         scope = control.scope
         require_outside_wait(scope, f"The {kind} {name!r}")
         if not isinstance(name, str) or not name:

@@ -17,6 +17,7 @@ from .scope import Key
 from .state import StateError
 from .steps import running_loop
 from .suspension import Suspension
+from .timeouts import keep_timeouts
 
 _MAX_NAME_BYTES = 256
 _UNREADABLE_DELAY_MS = 5000
@@ -103,6 +104,8 @@ class Receives:
             self._suspension.start(key, receive, fields, "started")
         if control.state.has(*key):
             control.log(Key("wait", key.name), "ended" if has_arrived else "ended: timed out")
+        if has_arrived:
+            keep_timeouts(control)
         self._failures.mark_continued(key)
         control.state = control.state.with_entry(*key, receive | ({"index": index} if has_arrived else {"timedOut": True}))
 
@@ -117,7 +120,10 @@ class Receives:
         with self._control.transaction():
             self._control.raise_if_ended()
             if "index" not in (receive := self._control.state.get("receive", name)):
+                if not receive.get("continued"):
+                    self._control.timeouts.append(name)
                 return None
+            keep_timeouts(self._control)  # A worker of 1.1 has not marked them.
             if (message := self._fetched.get((receive["message"], receive["index"]))) is None:
                 raise StateError(f"The job no longer has the message of the receive {name!r}. Clear its resume state.")
             try:

@@ -18,6 +18,7 @@ from .state import State, StateError
 from .step_calls import StepCalls
 from .steps import Steps
 from .suspension import Suspension
+from .timeouts import forget_timeouts
 from .waits import Waits, unreached_wait
 
 _T = TypeVar("_T")
@@ -64,6 +65,12 @@ class ResumableRun(RunControl):
                     self.failure = return_error(self.state, self.used, value)
                 except StateError as rejection:
                     self.failure = PermanentError(str(rejection))
+
+    def prepare_for_retry(self) -> None:
+        """Changes the state of a job that is about to die for an operator's retry."""
+        with self.lock:
+            self.failures.prepare_for_retry()
+            forget_timeouts(self)
 
     def warn_of_unreplayed_steps(self) -> None:
         if names := ", ".join(key.quoted for key in self._names.unreplayed_steps()):

@@ -82,6 +82,7 @@ class RunControl:
             a step acts on that decision.
         used: The keys that this run has called or skipped.
         calls: The pending steps of all scopes.
+        timeouts: The receives that have returned a timeout in this run, on which no run has acted.
     """
 
     def __init__(self, run: Run, stored: object) -> None:
@@ -97,6 +98,7 @@ class RunControl:
         self.root = Scope()
         self.used: set[str] = set()
         self.calls: dict[Key, Call] = {}
+        self.timeouts: list[str] = []
         self.is_closed = False
         self.on_idle: Callable[[], None] | None = None
         self._refused_calls = 0

@@ -86,6 +86,10 @@ class State:
         state = self._with_section("holds", self.members.get("holds", {}) | holds)
         return replace(state, max_bytes=size) if (size := len(encode(state.members))) <= MAX_BYTES // 2 else self
 
+    def with_last_receive(self, name: str, receive: Json) -> "State":
+        """Changes a receive when the run has ended, and can no longer be rejected for the size of its state."""
+        return self._with_section("receives", self.members.get("receives", {}) | {name: receive})
+
     def without(self, names: Collection[str], *kinds: Kind) -> "State":
         state = self
         for section in map(_section_of, kinds):

@@ -14,6 +14,7 @@ from .._management.messages import dump_payload
 from .._models import Dependency, Json, LogLine, parse_log
 from .._options import encode, job_json, timestamp, without_none
 from .._outcomes import deciding_error, is_permanent
+from .._resuming.timeouts import forget_timeouts
 from .._running_job import RunningJob
 from .._threads import background_loop
 
@@ -102,7 +103,9 @@ class FakeJob(RunningJob):
             final = error if failure is None and not run.is_suspended else failure
             is_dead = final is not None and (is_permanent(deciding_error(final)) or self.attempt >= self._attempt_limit)
             if is_dead and not self.cancelled:
-                run.failures.prepare_for_retry()
+                run.prepare_for_retry()
+            elif error is None and not run.is_decided:  # The handler's value is unknown, but only a snooze keeps the state.
+                forget_timeouts(run)
         if failure is not None and failure is not error:
             raise failure
 

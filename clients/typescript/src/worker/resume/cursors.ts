@@ -33,7 +33,10 @@ export function openCursor(run: Resumption, name: string, initial: unknown): Cur
     const finished = iteration ?? beginIteration();
     requireSkippable(run, scope, key, finished);
     requireNoRestart(run, key, initialJson, next);
-    run.recordBranch(() => failures.markContinued());
+    run.recordBranch(() => {
+      failures.markContinued();
+      run.timeouts.keep();
+    });
     run.change(() => {
       names.complete(key, scope, finished.startedAt);
       failures.numberCall(key);

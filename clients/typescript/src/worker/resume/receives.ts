@@ -56,6 +56,7 @@ export class Receives {
       if (!hasArrived && clusterNow && now < receive.deadline) return this.#wait(key, receive, index, clusterNow);
       this.#suspension.requireActive();
       run.recordBranch(() => {
+        if (hasArrived) run.timeouts.keep();
         run.failures.markContinued();
         run.failures.numberCall(key);
         run.state.set("receives", name, hasArrived ? { ...receive, index } : { ...receive, timedOut: true });
@@ -65,7 +66,15 @@ export class Receives {
       return undefined;
     });
     await run.replayWait();
-    return this.#find(messageName, index) ?? null;
+    return this.#deliver(key, this.#find(messageName, index) ?? null);
+  }
+
+  #deliver(key: Key, message: Message | null): Message | null {
+    const run = this.#run;
+    // A worker of 1.1 has not marked the timeouts that precede a replayed message.
+    if (message) run.recordBranch(() => run.timeouts.keep());
+    else run.timeouts.add(nameOf(key));
+    return message;
   }
 
   #validate(key: Key, messageName: string, options: ReceiveOptions | undefined, stored: StoredReceive | undefined): number {
@@ -87,7 +96,7 @@ export class Receives {
     if (postponement) return this.#suspension.suspend(key, async () => postponement);
     await this.#run.replayWait();
     const message = index === undefined ? null : this.#find(messageName, index);
-    if (message !== undefined) return message;
+    if (message !== undefined) return this.#deliver(key, message);
     throw this.#run.ending.reject(`The job no longer has the message of ${describeKey(key)}.`, "Clear its resume state.");
   }
 

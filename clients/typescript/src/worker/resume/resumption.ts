@@ -8,6 +8,7 @@ import { Gate } from "./gate.js";
 import { Names } from "./names.js";
 import type { Scope, Scopes } from "./scopes.js";
 import { describeKey, nameOf, type Key, type Kind, type ResumeState } from "./state.js";
+import { Timeouts } from "./timeouts.js";
 import { tolerateUnhandled } from "./unhandled.js";
 import type { StateKeeper, StateWriter } from "./writer.js";
 
@@ -33,6 +34,7 @@ export class Resumption {
   readonly state: ResumeState;
   readonly names: Names;
   readonly failures: Failures;
+  readonly timeouts: Timeouts;
   readonly gate: Gate;
   /** The wait or sleep that ends the run, until the handler can see that. A call in the meantime is concurrent with it. */
   suspending: Key | undefined;
@@ -46,6 +48,7 @@ export class Resumption {
     this.state = writer.state;
     this.names = new Names(this.state);
     this.failures = new Failures(this.state, scopes);
+    this.timeouts = new Timeouts(this.state);
     this.gate = new Gate(this.state);
     writer.onError = (error) => ending.fail(error);
   }
@@ -54,6 +57,7 @@ export class Resumption {
   claim(kind: Kind, name: string): { key: Key; scope: Scope } {
     const key: Key = `${kind}:${String(name)}`;
     const scope = this.enter(key);
+    if (kind !== "receive") this.recordBranch(() => this.timeouts.keep());
     if (typeof name !== "string" || name === "") {
       throw this.ending.reject(`The name of a ${kind} must be a string that is not empty.`, "Pass it first.");
     }

@@ -46,6 +46,8 @@ export interface StoredReceive {
   deadline: number;
   index?: number;
   timedOut?: true;
+  /** Whether the handler has acted on the timeout, so that it is never forgotten. */
+  continued?: true;
 }
 
 /** The final error of a step. */

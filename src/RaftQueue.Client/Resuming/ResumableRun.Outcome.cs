@@ -143,6 +143,7 @@ internal sealed partial class ResumableRun
         {
             if (ReadableDocument?.ForRetry() is { } document)
                 Change(document);
+            Waits.RecordUnfitMessage();
             Timeouts.Forget();
         }
     }

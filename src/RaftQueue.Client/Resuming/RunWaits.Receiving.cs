@@ -12,6 +12,7 @@ internal sealed partial class RunWaits
 
     // Guarded by the run's lock.
     private readonly Dictionary<(string Name, int Index), ListedMessage> _fetched = [];
+    private (string Name, StoredReceive Receive)? _unfit;
 
     public Task<JobMessage<T>?> ReceiveAsync<T>(string name, string messageName, TimeSpan timeout) =>
         StartAsync(Keys.Receive(name), async call =>
@@ -32,7 +33,7 @@ internal sealed partial class RunWaits
 
             ListedMessage? message = stored?.Index is { } index
                 ? await FetchAsync(call, messageName, index).ConfigureAwait(false)
-                : await DecideAsync(call, stored ?? new(messageName, run.ClusterTimeMs + (long)timeout.TotalMilliseconds))
+                : await DecideAsync(call, stored ?? new(messageName, run.ClusterTimeMs + (long)timeout.TotalMilliseconds), type)
                     .ConfigureAwait(false);
             if (message is null && stored?.Index is not null && call.Suspension is null)
                 throw run.Reject($"The job no longer has the message of {Keys.Describe(call.Key)}. Clear its resume state.");
@@ -40,6 +41,16 @@ internal sealed partial class RunWaits
                 ? null
                 : new JobMessage<T>(message.Name, message.Index, run.Deserialize(message.Payload, type, subject), message.SentAt);
         })!;
+
+    /// <summary>
+    /// Only the job's death records the message, so that nothing is skipped without a retry. Requires the lock.
+    /// </summary>
+    public void RecordUnfitMessage()
+    {
+        if (_unfit is var (name, receive))
+            run.Change(DocumentWith(name, receive));
+        _unfit = null;
+    }
 
     private void ValidateReceive(Call call, string messageName, TimeSpan timeout, StoredReceive? stored)
     {
@@ -53,7 +64,7 @@ internal sealed partial class RunWaits
     }
 
     /// <summary>Stores the receive's next message or its timeout, or suspends the job if there is neither yet.</summary>
-    private async Task<ListedMessage?> DecideAsync(Call call, StoredReceive receive)
+    private async Task<ListedMessage?> DecideAsync<T>(Call call, StoredReceive receive, JsonTypeInfo<T> type)
     {
         await DrainAsync(call).ConfigureAwait(false);
         string name = Keys.NameOf(call.Key);
@@ -61,6 +72,14 @@ internal sealed partial class RunWaits
         // The time is taken before the request, so that a timeout proves that no message was sent before the deadline.
         bool isDue = receive.Deadline <= run.ClusterTimeMs || !run.HasCluster;
         ListedMessage? message = await FetchAsync(call, receive.Message, index).ConfigureAwait(false);
+        while (message is not null && MustSkip(call, receive, message, type))
+        {
+            receive = receive with { Skipped = index++ };
+            lock (run.Lock)
+                run.RecordBranch(DocumentWith(name, receive), $"The {Keys.Describe(call.Key)}");
+            message = await FetchAsync(call, receive.Message, index).ConfigureAwait(false);
+        }
+
         if (call.Suspension is not null)
             return null;
         lock (run.Lock)
@@ -88,6 +107,40 @@ internal sealed partial class RunWaits
 
         await run.StoreAsync().ConfigureAwait(false);
         return message;
+    }
+
+    /// <summary>Fails the job if the message does not fit, unless the job has already died of it.</summary>
+    private bool MustSkip<T>(Call call, StoredReceive receive, ListedMessage message, JsonTypeInfo<T> type)
+    {
+        string subject = Keys.Describe(call.Key);
+        try
+        {
+            _ = message.Payload.To(type);
+            return false;
+        }
+        catch (Exception exception)
+        {
+            lock (run.Lock)
+            {
+                run.ThrowIfDecided();
+
+                // The death may have made an earlier receive look again, which then meets the message first.
+                IEnumerable<StoredReceive> receives = run.Document.Receives.Entries.Select(each => each.Value);
+                if (!receives.Any(each => each.Message == message.Name && each.Unfit == message.Index))
+                {
+                    _unfit = (Keys.NameOf(call.Key), receive with { Unfit = message.Index });
+                    throw run.Reject(
+                        $"The message of {subject} cannot be read as {typeof(T)}. A retry of the job skips the message, unless "
+                            + $"you first change the type so that it fits. {exception.Message}",
+                        exception
+                    );
+                }
+            }
+        }
+
+        string skipped = $"message {message.Index} of {ChildDigest.Quote(message.Name)}";
+        run.Log.Warn("message_skipped", $"skips {skipped}, which the {subject} cannot read as {typeof(T)}.");
+        return true;
     }
 
     /// <summary>Returns null if the job does not have the message, or is suspended because the request has failed.</summary>

@@ -232,7 +232,10 @@ public sealed partial class RunningJob
     /// the timeout. Every later run gets the same outcome, except that a snooze or a death directly after a timeout makes it look
     /// again. The call waits as <see cref="SleepAsync"/> does, with the same rules.
     /// </summary>
-    /// <typeparam name="T">The type of the payload. If the payload cannot be read as that, the job fails permanently.</typeparam>
+    /// <typeparam name="T">
+    /// The type of the payload. If the payload cannot be read as that, the job fails permanently, and a retry skips that message
+    /// if it still does not fit.
+    /// </typeparam>
     /// <param name="name">Identifies the call. It must be unique among the receives of the run.</param>
     /// <param name="messageName">The name that the sender passes to <see cref="IJobMessageSender.SendAsync"/>.</param>
     /// <param name="timeout">A finite time from the first call. If it is zero, the call only looks for a message.</param>

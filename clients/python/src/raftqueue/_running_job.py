@@ -170,7 +170,8 @@ class RunningJob(Job, StepMethods):
 
         Args:
             timeout: How long to wait, counted from the first call. With 0, the call only looks for a message.
-            payload_type: The type, such as a dataclass or a model, to convert the payload to. A mismatch makes the job dead.
+            payload_type: The type, such as a dataclass or a model, to convert the payload to. A mismatch makes the job dead,
+                and a retry skips that message if it still does not fit.
         """
         return self._resume().receives.receive(name, message_name, timeout, payload_type)
 

@@ -1,6 +1,7 @@
 """The conformance suite has the rules for messages. These tests cover types, the test tools, rejected patterns and trees."""
 
 import asyncio
+import contextlib
 from dataclasses import dataclass
 from datetime import date
 
@@ -22,6 +23,24 @@ class MessageTests(Case):
         self.assertIsNone(await job.receive_async("second", "paid", timeout=60))
         with self.assertRaisesRegex(raftqueue.PermanentError, "cannot be read as"):
             await job.receive_async("third", "other", timeout=60, payload_type=Payment)
+
+    async def test_a_fake_job_that_polls_sees_a_later_message(self):
+        async with FakeJob() as job:
+            self.assertIsNone(await job.receive_async("poll", "paid", timeout=0))
+        job = FakeJob(resume_state=job.stored_state, messages={"paid": [7]})
+        self.assertIsNotNone(await job.receive_async("poll", "paid", timeout=0))
+
+    async def test_only_a_message_that_has_killed_the_job_is_skipped(self):
+        async def run(state, payload_type):
+            job = FakeJob(resume_state=state, messages={"paid": ["bad", 7]})
+            with contextlib.suppress(raftqueue.PermanentError):
+                async with job:
+                    return (await job.receive_async("first", "paid", timeout=0, payload_type=payload_type)).payload
+            return job.stored_state
+
+        self.assertIsNone(await run(None, complex), "An unsupported type is not the message's fault.")
+        state = await run(None, int)
+        self.assertEqual([await run(state, int), await run(state, str)], [7, "bad"])
 
     async def test_concurrent_and_nested_receives_are_rejected_even_if_their_messages_exist(self):
         def receive(job, name):

@@ -94,12 +94,13 @@ internal sealed record ResumeDocument
         return found;
     }
 
-    /// <summary>Returns how many messages of each name all runs have read, which is also the index of the next one.</summary>
+    /// <summary>Returns how many messages of each name were read or skipped, which is also the index of the next one.</summary>
     public List<ReadMessageCount> CountReadMessages() =>
         [
             .. Receives
-                .Entries.Where(receive => receive.Value.Index is not null)
-                .GroupBy(receive => receive.Value.Message, receive => receive.Value.Index!.Value, StringComparer.Ordinal)
+                .Entries.Select(receive => (receive.Value.Message, Last: receive.Value.Index ?? receive.Value.Skipped))
+                .Where(receive => receive.Last is not null)
+                .GroupBy(receive => receive.Message, receive => receive.Last!.Value, StringComparer.Ordinal)
                 .Select(indexes => new ReadMessageCount(indexes.Key, indexes.Max() + 1)),
         ];
 

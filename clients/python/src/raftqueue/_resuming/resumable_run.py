@@ -70,6 +70,7 @@ class ResumableRun(RunControl):
         """Changes the state of a job that is about to die for an operator's retry."""
         with self.lock:
             self.failures.prepare_for_retry()
+            self.receives.prepare_for_retry()
             forget_timeouts(self)
 
     def warn_of_unreplayed_steps(self) -> None:

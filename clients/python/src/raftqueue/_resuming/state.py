@@ -43,11 +43,11 @@ class State:
 
     @property
     def read_counts(self) -> dict[str, int]:
-        """How many messages of each name all runs have read, which is also the index of the next one."""
+        """How many messages of each name all runs have read or skipped, which is also the index of the next one."""
         counts: dict[str, int] = {}
         for receive in self.members.get("receives", {}).values():
-            if "index" in receive:
-                counts[receive["message"]] = max(counts.get(receive["message"], 0), receive["index"] + 1)
+            if (last := receive.get("index", receive.get("skipped"))) is not None:
+                counts[receive["message"]] = max(counts.get(receive["message"], 0), last + 1)
         return counts
 
     def has(self, kind: Kind, name: str) -> bool:
@@ -162,7 +162,7 @@ def _is_receive(receive: object) -> bool:
         isinstance(receive, dict)
         and isinstance(receive.get("message"), str)
         and type(receive.get("deadline")) is int
-        and type(receive.get("index", 0)) is int
+        and all(type(receive.get(name, 0)) is int for name in ("index", "unfit", "skipped"))
     )
 
 

@@ -27,11 +27,11 @@ export class Receives {
     this.#suspension = suspension;
   }
 
-  /** How many messages of each name all runs have read, which is also the index of the next one. */
+  /** How many messages of each name all runs have read or skipped, which is also the index of the next one. */
   get readCounts(): Map<string, number> {
     const counts = new Map<string, number>();
     for (const name of this.#run.state.names("receives")) {
-      const { message, index } = this.#run.state.get("receives", name) as StoredReceive;
+      const { message, skipped, index = skipped } = this.#run.state.get("receives", name) as StoredReceive;
       if (index !== undefined) counts.set(message, Math.max(counts.get(message) ?? 0, index + 1));
     }
     return counts;

@@ -45,6 +45,8 @@ export interface StoredReceive {
   /** In Unix milliseconds. */
   deadline: number;
   index?: number;
+  /** The index of the latest message that a worker in another language has skipped, because it did not fit. */
+  skipped?: number;
   timedOut?: true;
   /** Whether the handler has acted on the timeout, so that it is never forgotten. */
   continued?: true;
@@ -210,7 +212,8 @@ export function isState(value: unknown): value is Partial<Record<Section, object
 }
 
 function isReceive(value: unknown): boolean {
-  return isObject(value) && typeof value.message === "string" && [value.deadline, value.index ?? 0].every(Number.isInteger);
+  if (!isObject(value) || typeof value.message !== "string") return false;
+  return [value.deadline, value.index ?? 0, value.skipped ?? 0].every(Number.isInteger);
 }
 
 function isFailure(value: unknown): boolean {

@@ -20,6 +20,7 @@ internal sealed class LeaseVerbs(
 {
     private readonly JobLogs _logs = new(state);
     private readonly ResumeStates _resumeStates = new(state);
+    private readonly UnreadMessages _unread = new(state);
     private readonly DeferredSequences _deferred = new(states.Groups);
 
     private bool _wasLate; // Whether the lease of the current item had expired.
@@ -109,6 +110,8 @@ internal sealed class LeaseVerbs(
             return;
         Tally? tally = lifecycle.EndAttempt(queue, ref job, LeaseEnd.Ack, AttemptOutcome.Succeeded, default);
         _logs.Append(job, item.Logs, endsLease: true);
+        if (_state.Gates.WarnsOfUnreadMessages)
+            _unread.Warn(job);
         _resumeStates.EndRun();
         _jobs.Run.SetResult(item.Result);
         lifecycle.CountSuccess(queue, tally);

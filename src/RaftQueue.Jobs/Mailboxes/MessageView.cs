@@ -19,8 +19,15 @@ public ref struct MessageView
     public static bool TryRead(scoped ref MessagePackReader reader, out MessageView view)
     {
         view = default;
-        return reader.TryReadInt32(out view.Index)
-            && reader.TryReadRecordHeader(RequiredFields, out int rest)
+        bool isValid = reader.TryReadInt32(out int index) && TryReadStored(ref reader, out view);
+        view.Index = index;
+        return isValid;
+    }
+
+    internal static bool TryReadStored(scoped ref MessagePackReader reader, out MessageView view)
+    {
+        view = default;
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && reader.TryReadString(out view.Name)
             && reader.TryReadInt64(out view.SentAtMs)
             && reader.TryReadBinary(out view.Payload)

@@ -61,6 +61,8 @@ public readonly record struct VersionGates(byte ClusterVersion)
     /// <summary>Whether replacing the payload or type of a job with messages is a conflict.</summary>
     public bool ProtectsMessagesFromReplacement => ClusterVersion >= 4;
 
+    /// <summary>Whether an ack adds a warning to the log of a job that has unread messages.</summary>
+    public bool WarnsOfUnreadMessages => ClusterVersion >= 4;
     /// <summary>Whether an entry has set the version.</summary>
     public bool HasVersion => ClusterVersion != ClusterVersions.None;
 

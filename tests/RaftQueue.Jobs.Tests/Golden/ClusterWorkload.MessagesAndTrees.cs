@@ -46,6 +46,17 @@ internal sealed partial class ClusterWorkload
         }
     }
 
+    private void SucceedWithUnreadMessages()
+    {
+        string queue = QueueOf(1, "unread");
+        JobId id = cluster.Enqueue(queue, new PlainJob())[0];
+        for (int i = 0; i < 4; i++)
+            cluster.Run(queue, CommandType.SendMessage, Send(id));
+        const string State = """{"receives":{"a":{"message":"paid","index":0},"b":{"message":"paid","skipped":1}}}""";
+        cluster.Run(queue, CommandType.Release, StoreState(cluster.Lease(queue, 1)[0], State));
+        cluster.Run(queue, CommandType.Ack, Bodies.Ack(cluster.Lease(queue, 1)));
+    }
+
     private void CancelTrees()
     {
         (string queue, string other) = (QueueOf(0, "tree"), QueueOf(1, "tree"));

@@ -56,6 +56,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.UseAccessTokens();
         workload.UseLongJobs();
         workload.UseMessages();
+        workload.SucceedWithUnreadMessages();
         workload.RunAround(trafficSteps: 700, () =>
         {
             atMiddle();

@@ -1,5 +1,6 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.MessagePack;
 using static RaftQueue.Jobs.Tests.Support.MessageAndTreeBodies;
 
 namespace RaftQueue.Jobs.Tests.LongJobs;
@@ -81,6 +82,37 @@ public sealed class MessageAndTreeTests
         shard.Advance(86_400_000);
         Assert.Equal((0, 0), (shard.Store.Tables.Root.JobBytes, shard.Store.Tables.Root.HistoryBytes));
         Assert.Equal(0, shard.Store.Tables.Jobs.Blobs.Count);
+    }
+
+    [Theory]
+    [InlineData(3, null, 0)]
+    [InlineData(4, null, 2)]
+    [InlineData(4, """{"receives":{"a":{"index":1,"message":"p\u0061id"},"b":{"message":"paid","index":0}}}""", 0)]
+    [InlineData(4, """{"receives":{"a":{"message":"paid","unfit":1,"skipped":1}}}""", 0)]
+    [InlineData(4, """{"steps":{"receives":{"a":[]}},"receives":{"a":{"message":"paid","index":0,"unfit":1}}}""", 1)]
+    [InlineData(4, """{"receives":{"a":{"message":"paid","timedOut":true},"b":{"message":"other","index":1}}}""", 2)]
+    [InlineData(4, """{"receives":{"a":7,"b":{"message":[],"index":1},"c":{"message":"paid","index":1.5}}}""", 2)]
+    [InlineData(4, """{"receives":{"\ud800":{"\ud800":1,"message":"\ud800","index":1}},"\ud800":[]}""", 2)]
+    [InlineData(4, """{"receives":[{"message":"paid","index":1}]}""", 2)]
+    [InlineData(4, """{"receives":{"a":""", 2)]
+    [InlineData(4, "7", 2)]
+    public void ASuccessWarnsOfUnreadMessages(byte version, string? state, int unread)
+    {
+        using var shard = new Shard { ClusterVersion = version };
+        JobId id = shard.Enqueue(Queue, new PlainJob())[0];
+        shard.Run(CommandType.SendMessage, Send(id));
+        if (state is not null)
+            shard.Run(CommandType.Release, StoreState(shard.Lease(Queue)[0], state));
+        LeaseToken lease = shard.Lease(Queue)[0];
+        shard.Run(CommandType.SendMessage, Send(id));
+        for (int repetition = 0; repetition < 2; repetition++)
+            shard.Run(CommandType.Ack, Bodies.Ack([lease], logs: [new("Done")]));
+
+        using var log = new PooledBuffer();
+        Assert.True(shard.Store.TryWriteLog(id, log));
+        string count = unread == 1 ? "1 unread message" : "2 unread messages";
+        string[] expected = unread == 0 ? [] : [$"warning: The job succeeded with {count}. The first is \"paid\" #{2 - unread}."];
+        Assert.Equal(expected, ModelLog.Decode(log.WrittenSpan).Lines.Skip(1).Select(line => $"{line.Level}: {line.Message}"));
     }
 
     [Fact]

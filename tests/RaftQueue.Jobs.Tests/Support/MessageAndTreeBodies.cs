@@ -37,6 +37,9 @@ internal static class MessageAndTreeBodies
             }
         );
 
+    public static byte[] StoreState(LeaseToken token, string state) =>
+        ItemBodies.Of(CommandType.Release, [new ModelItem(token) { Resume = new(state) }]);
+
     public static byte[] RescheduleAfter(LeaseToken token, int readCount) =>
         Command.Encode(
             (in MessagePackWriter writer) =>

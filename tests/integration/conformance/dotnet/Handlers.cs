@@ -20,10 +20,11 @@ internal sealed record Script(
     int StepBytes = 0,
     int? ResultBytes = null,
     int? ThenBytes = null,
-    Receive[]? Receives = null
+    Receive[]? Receives = null,
+    string? Reaction = null
 );
 
-internal sealed record Receive(string Message, long? TimeoutMs);
+internal sealed record Receive(string Message, long? TimeoutMs, bool Integer = false);
 
 internal sealed class TaskHandler(ILogger<TaskHandler> logger) : ScriptHandler("task", logger);
 
@@ -85,8 +86,7 @@ internal abstract class ScriptHandler(string name, ILogger logger) : IJobHandler
             log(job.Log);
         for (int i = 0; i < job.Steps; i++)
             await context.StepAsync($"step-{i}", () => Task.FromResult(new string('x', job.StepBytes)));
-        foreach ((int call, Receive receive) in (job.Receives ?? []).Index())
-            await ReceiveAsync(context, call, receive);
+        await ReceiveAndReactAsync(job, context);
         if (job.Starve)
             Starve(job.Gate!, context.Job.Id);
         try
@@ -112,17 +112,34 @@ internal abstract class ScriptHandler(string name, ILogger logger) : IJobHandler
             "deadAll" => throw new PermanentFailureException("failed on purpose"),
             "dead" => JobOutcome.Dead("failed on purpose"),
             "retry" => JobOutcome.Failed("failed on purpose", TimeSpan.FromMilliseconds(job.DelayMs)),
+            "snooze" => JobOutcome.Release(TimeSpan.FromMilliseconds(job.DelayMs)),
             "reschedule" => JobOutcome.Reschedule(TimeSpan.FromMilliseconds(job.DelayMs)),
             _ when job.ResultBytes is { } bytes => JobOutcome.Done(JsonText.FromString(new string('x', bytes))),
             _ => JobOutcome.Done(JsonText.From(new { context.Fence })),
         };
     }
 
-    private static async Task ReceiveAsync(JobContext context, int call, Receive receive)
+    private static async Task ReceiveAndReactAsync(Script job, JobContext context)
+    {
+        JobCursor<int>? cursor = job.Reaction == "advance" ? context.Cursor("before", 0) : null;
+        foreach ((int call, Receive receive) in (job.Receives ?? []).Index())
+            await (
+                receive.Integer ? ReceiveAsync<int>(context, call, receive) : ReceiveAsync<JsonElement>(context, call, receive)
+            );
+        if (job.Reaction == "step")
+            await context.StepAsync("reaction", () => Task.CompletedTask);
+        if (job.Reaction == "failingStep" && !File.Exists(job.Gate))
+            await context.StepAsync("reaction", () => Task.FromException(new IOException("failed on purpose")));
+        if (job.Reaction == "sleep")
+            await context.SleepAsync("reaction", TimeSpan.Zero);
+        cursor?.Advance(1);
+    }
+
+    private static async Task ReceiveAsync<T>(JobContext context, int call, Receive receive)
     {
         var timeout = TimeSpan.FromMilliseconds(receive.TimeoutMs ?? Timeout.Infinite);
-        JobMessage<JsonElement>? received = await context.ReceiveAsync<JsonElement>($"receive-{call}", receive.Message, timeout);
-        object[]? message = received is null ? null : [received.Index, received.Payload];
+        JobMessage<T>? received = await context.ReceiveAsync<T>($"receive-{call}", receive.Message, timeout);
+        object?[]? message = received is null ? null : [received.Index, received.Payload];
         Events.Print(
             new
             {

@@ -17,6 +17,7 @@ import ordered_scenarios
 import prefetch_scenarios
 import producer_scenarios
 import quota_scenarios
+import receive_scenarios
 import response_scenarios
 import sick_node_scenarios
 import splitting_scenarios
@@ -48,12 +49,15 @@ SCENARIOS = [
 ]
 SINCE_VERSION_3 = ordered_scenarios.SCENARIOS + ordered_outcome_scenarios.SCENARIOS + message_scenarios.SCENARIOS
 SINCE_VERSION_4 = ordered_outcome_scenarios.SINCE_VERSION_4 + ordered_scenarios.SINCE_VERSION_4
+SINCE_VERSION_3 += receive_scenarios.SCENARIOS
+SINCE_VERSION_4 = ordered_outcome_scenarios.SINCE_VERSION_4 + receive_scenarios.SINCE_VERSION_4
 BEFORE_VERSION_3 = ordered_scenarios.BEFORE_VERSION_3 + message_scenarios.BEFORE_VERSION_3
 
 # Concurrent top-level steps need an asynchronous handler.
 INAPPLICABLE = [
     (each, "python-threads") for each in (examples.timer_beats_step, examples.race_needs_a_step, examples.many_concurrent_steps)
 ]
+INAPPLICABLE += [(each, "typescript") for each in receive_scenarios.WITH_TYPES]
 
 # Scenarios mostly wait, but each starts processes, so a higher number would overload two cores.
 CONCURRENT_TRIALS = 8

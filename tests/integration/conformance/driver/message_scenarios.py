@@ -89,13 +89,14 @@ def retried_job_keeps_its_positions(t):
     t.open_gate()
     t.hand_over(job_id, second := t.worker())
     t.await_state(job_id, "dead")
+    second.await_event("received", call=1)
+    expect("the messages after an expired lease", received([first, second], job_id), [[0, "a"], None])
     t.cluster.call("POST", f"/v1/jobs/{job_id}/retry")
-    second.await_events(2, "received", call=1)
+    expect("the second message after a retry", second.await_events(2, "received", call=1)[-1]["message"], [1, "b"])
     t.await_state(job_id, "dead")
-    expect("the messages", received([first, second], job_id), [[0, "a"], None])
     t.cluster.call("PATCH", f"/v1/jobs/{job_id}", {"resumeState": None})
     t.cluster.call("POST", f"/v1/jobs/{job_id}/retry")
-    expect("the second message after starting over", second.await_events(3, "received", call=1)[-1]["message"], [1, "b"])
+    expect("the first message after starting over", second.await_events(3, "received", call=0)[-1]["message"], [0, "a"])
 
 
 def reschedule_keeps_unread_messages(t):

@@ -91,7 +91,8 @@ def running(handler, job):
 
 def receives_of(job):
     for call, receive in enumerate(job.payload.get("receives", [])):
-        yield call, receive["message"], receive["timeoutMs"] and receive["timeoutMs"] / 1000
+        timeout = receive["timeoutMs"] and receive["timeoutMs"] / 1000
+        yield call, receive["message"], {"timeout": timeout, "payload_type": int if receive.get("integer") else object}
 
 
 def report_received(job, call, message):
@@ -100,6 +101,10 @@ def report_received(job, call, message):
 
 def is_gate_closed(job):
     return "gate" in job.payload and not os.path.exists(job.payload["gate"])
+
+
+def fail():
+    raise RuntimeError("failed on purpose")
 
 
 def starve(job):
@@ -126,6 +131,8 @@ def finish(job):
             raise raftqueue.PermanentError("failed on purpose")
         case "retry":
             raise raftqueue.RetryError("failed on purpose", delay=job.payload["delayMs"] / 1000)
+        case "snooze":
+            return raftqueue.Snooze(job.payload["delayMs"] / 1000)
         case "reschedule":
             return raftqueue.Reschedule(job.payload["delayMs"] / 1000)
     return "x" * job.payload["resultBytes"] if "resultBytes" in job.payload else {"fence": job.fence}
@@ -135,8 +142,18 @@ async def handle_with_asyncio(handler, job):
     with running(handler, job):
         for index in range(job.payload.get("steps", 0)):
             await job.step_async(f"step-{index}", asyncio.sleep, 0, "x" * job.payload["stepBytes"])
-        for call, message, timeout in receives_of(job):
-            report_received(job, call, await job.receive_async(f"receive-{call}", message, timeout=timeout))
+        cursor = job.cursor("before", 0) if job.payload.get("reaction") == "advance" else None
+        for call, message, options in receives_of(job):
+            report_received(job, call, await job.receive_async(f"receive-{call}", message, **options))
+        match job.payload.get("reaction"):
+            case "step":
+                await job.step_async("reaction", asyncio.sleep, 0)
+            case "failingStep" if is_gate_closed(job):
+                await job.step_async("reaction", asyncio.to_thread, fail)
+            case "sleep":
+                await job.sleep_async("reaction", 0)
+            case "advance":
+                cursor.advance(1)
         if "sleepMs" in job.payload:
             await asyncio.sleep(job.payload["sleepMs"] / 1000)
         if job.payload.get("starve"):
@@ -150,8 +167,18 @@ def handle_with_threads(handler, job):
     with running(handler, job):
         for index in range(job.payload.get("steps", 0)):
             job.step(f"step-{index}", lambda: "x" * job.payload["stepBytes"])
-        for call, message, timeout in receives_of(job):
-            report_received(job, call, job.receive(f"receive-{call}", message, timeout=timeout))
+        cursor = job.cursor("before", 0) if job.payload.get("reaction") == "advance" else None
+        for call, message, options in receives_of(job):
+            report_received(job, call, job.receive(f"receive-{call}", message, **options))
+        match job.payload.get("reaction"):
+            case "step":
+                job.step("reaction", lambda: None)
+            case "failingStep" if is_gate_closed(job):
+                job.step("reaction", fail)
+            case "sleep":
+                job.sleep("reaction", 0)
+            case "advance":
+                cursor.advance(1)
         wake_at = time.monotonic() + job.payload.get("sleepMs", 0) / 1000
         while (remaining := wake_at - time.monotonic()) > 0:
             time.sleep(min(remaining, 0.05))

@@ -41,10 +41,16 @@ async function handle(handler, job) {
   if (payload.progress) job.setProgress(payload.progress);
   if (payload.log) job.log(payload.log);
   for (let i = 0; i < (payload.steps ?? 0); i++) await job.step(`step-${i}`, () => "x".repeat(payload.stepBytes));
+  const cursor = payload.reaction === "advance" && job.cursor("before", 0);
   for (const [call, { message, timeoutMs }] of (payload.receives ?? []).entries()) {
     const received = await job.receive(`receive-${call}`, message, { timeoutMs });
     emit("received", { id, runs: job.runs, call, message: received && [received.index, received.payload] });
   }
+  if (payload.reaction === "step") await job.step("reaction", () => {});
+  if (payload.reaction === "failingStep" && !existsSync(payload.gate))
+    await job.step("reaction", () => Promise.reject(new Error("failed on purpose")));
+  if (payload.reaction === "sleep") await job.sleep("reaction", 0);
+  if (cursor) await cursor.advance(1);
   let freeThreads;
   try {
     if (payload.sleepMs) await sleep(payload.sleepMs, undefined, { signal: job.signal });
@@ -68,6 +74,8 @@ async function handle(handler, job) {
       throw new PermanentError("failed on purpose");
     case "retry":
       throw new RetryAfterError("failed on purpose", payload.delayMs);
+    case "snooze":
+      return job.snooze({ delayMs: payload.delayMs });
     case "reschedule":
       return job.reschedule({ delayMs: payload.delayMs });
     default:

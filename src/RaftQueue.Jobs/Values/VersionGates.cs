@@ -63,6 +63,7 @@ public readonly record struct VersionGates(byte ClusterVersion)
 
     /// <summary>Whether an ack adds a warning to the log of a job that has unread messages.</summary>
     public bool WarnsOfUnreadMessages => ClusterVersion >= 4;
+
     /// <summary>Whether an entry has set the version.</summary>
     public bool HasVersion => ClusterVersion != ClusterVersions.None;
 

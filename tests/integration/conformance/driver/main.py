@@ -48,9 +48,8 @@ SCENARIOS = [
     *from_step.SCENARIOS,
 ]
 SINCE_VERSION_3 = ordered_scenarios.SCENARIOS + ordered_outcome_scenarios.SCENARIOS + message_scenarios.SCENARIOS
-SINCE_VERSION_4 = ordered_outcome_scenarios.SINCE_VERSION_4 + ordered_scenarios.SINCE_VERSION_4
 SINCE_VERSION_3 += receive_scenarios.SCENARIOS
-SINCE_VERSION_4 = ordered_outcome_scenarios.SINCE_VERSION_4 + receive_scenarios.SINCE_VERSION_4
+SINCE_VERSION_4 = ordered_outcome_scenarios.SINCE_VERSION_4 + ordered_scenarios.SINCE_VERSION_4 + receive_scenarios.SINCE_VERSION_4
 BEFORE_VERSION_3 = ordered_scenarios.BEFORE_VERSION_3 + message_scenarios.BEFORE_VERSION_3
 
 # Concurrent top-level steps need an asynchronous handler.

@@ -57,6 +57,24 @@ public sealed class AdmissionQueueTests
         Assert.InRange(_route.QueueingMs, 1, 500);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void OnlyRequestsThatWereServedRaiseTheLimit(bool isServed)
+    {
+        _route.FixedCpuShortage = true;
+        var limit = new ConcurrencyLimit(_route, createdAtMs: 0, waitsForCommits: true, isProtected: false);
+        limit.Begin(cost: 2_000, nowMs: 0);
+        for (long nowMs = 0; nowMs < 500; nowMs += 10)
+        {
+            limit.Begin(cost: 125, nowMs);
+            limit.End(cost: 125, durationMs: 0, nowMs, hasCallerLeft: !isServed);
+            limit.Update(nowMs, hasWaiters: true);
+        }
+
+        Assert.Equal(isServed, limit.Limit > 2_500);
+    }
+
     [Fact]
     public void AQuietTokenIsServedBesideAFloodOfBatches()
     {

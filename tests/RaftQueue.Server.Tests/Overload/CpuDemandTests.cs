@@ -25,6 +25,14 @@ public sealed class CpuDemandTests : IDisposable
     }
 
     [Fact]
+    public void OneQuietWindowDoesNotEndASevereShortage()
+    {
+        var demand = new CpuDemand(cores: 2, _threads.FullName);
+        Write("checkpoint", 0, 900);
+        Assert.Equal([true, true, false], ((long[])[0, 300, 1_000]).Select(demand.IsShort));
+    }
+
+    [Fact]
     public void ASampleThatFailsKeepsTheLastResult()
     {
         var demand = new CpuDemand(cores: 2, _threads.FullName);

@@ -93,7 +93,7 @@ internal sealed class AdmissionQueue(ILoadSignals signals, bool isStatus = false
     }
 
     /// <summary>Ends a ticket's wait or its work. Further calls have no effect.</summary>
-    public void Leave(Ticket ticket)
+    public void Leave(Ticket ticket, bool hasCallerLeft = false)
     {
         lock (_gate)
         {
@@ -106,7 +106,7 @@ internal sealed class AdmissionQueue(ILoadSignals signals, bool isStatus = false
             Share share = ticket.Share;
             if ((share.CostInFlight -= ticket.Cost) == 0)
                 _activeShares--;
-            _limit.End(ticket.Cost, nowMs - ticket.SinceMs, nowMs);
+            _limit.End(ticket.Cost, nowMs - ticket.SinceMs, nowMs, hasCallerLeft);
             Advance(nowMs);
         }
     }

@@ -57,9 +57,11 @@ internal sealed class ConcurrencyLimit(ILoadSignals signals, long createdAtMs, b
 
     public void Begin(int cost, long nowMs) => Change(cost, nowMs);
 
-    public void End(int cost, long durationMs, long nowMs)
+    public void End(int cost, long durationMs, long nowMs, bool hasCallerLeft)
     {
         Change(-cost, nowMs);
+        if (hasCallerLeft && durationMs < TargetMs)
+            return; // The node may have skipped the work, so a series of these would raise the limit without bound.
         _interval.Completed++;
         _interval.CompletedCost += cost;
         _interval.DurationsMs += durationMs;

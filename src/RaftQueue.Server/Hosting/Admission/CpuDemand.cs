@@ -13,6 +13,7 @@ internal sealed class CpuDemand(int cores, string directory = "/proc/self/task")
     private readonly Lock _gate = new();
     private Dictionary<string, ThreadTimes> _threads = [];
     private (long SampledMs, long TriedMs) _last = (-WindowMs, -WindowMs);
+    private double _runnable;
     private bool _isShort;
 
     /// <summary>Returns whether threads have waited for a CPU, or one that all requests need has run, most of the time.</summary>
@@ -36,9 +37,11 @@ internal sealed class CpuDemand(int cores, string directory = "/proc/self/task")
             long runNs = _threads.Max(now => now.Value.RunNs - before.GetValueOrDefault(now.Key).RunNs);
             long waitNs = _threads.Sum(now => now.Value.WaitNs - before.GetValueOrDefault(now.Key).WaitNs);
             double runnable = (runNs + (waitNs / Math.Max(1, cores / 2.0))) / 1e6 / (nowMs - _last.SampledMs);
+            // Linux adds a wait only when it ends, so a starved process can have a quiet window. A peak therefore fades slowly.
+            _runnable = Math.Max(Math.Min(runnable, 3), _runnable * Math.Pow(0.5, (nowMs - _last.SampledMs) / (double)WindowMs));
             _last.SampledMs = nowMs;
             // A limit lowers the demand, which must not lift that limit at once.
-            return _isShort = runnable >= (_isShort ? 0.4 : 0.8);
+            return _isShort = _runnable >= (_isShort ? 0.4 : 0.8);
         }
     }
 

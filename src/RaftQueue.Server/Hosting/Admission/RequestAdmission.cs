@@ -60,17 +60,18 @@ internal sealed class RequestAdmission : ILongPollAdmission, IDisposable
         if (_ticket is { Turn: { } turn } ticket)
         {
             CancellationToken closed = skipsIfLeft && !turn.Task.IsCompleted ? _connection.Closed : default;
-            await using (closed.UnsafeRegister(_ => queue.Leave(ticket), null))
+            await using (closed.UnsafeRegister(_ => queue.Leave(ticket, hasCallerLeft: true), null))
                 isAdmitted = await turn.Task;
             // Otherwise a chain of requests that complete synchronously would keep the thread from all other work.
             await Task.Yield();
             hasLeft = closed.IsCancellationRequested || (closed.CanBeCanceled && HasCallerLeft);
         }
 
+        if (isAdmitted && !hasLeft)
+            return true;
+        EndWork(hasLeft);
         if (hasLeft)
             _server.Admission.CountAbandoned();
-        else if (isAdmitted)
-            return true;
         else
             _server.Admission.CountShed(request.Route, _shareName);
         ClosesConnection = true; // The listener rejects or paces a retry at a fraction of the cost.
@@ -81,10 +82,10 @@ internal sealed class RequestAdmission : ILongPollAdmission, IDisposable
     public void ExcludeDelay(long delayMs) => _ticket?.SinceMs += delayMs;
 
     /// <summary>Lets the next request start, because this one will only wait or send its response.</summary>
-    public void EndWork()
+    public void EndWork(bool hasCallerLeft = false)
     {
         if (Interlocked.Exchange(ref _ticket, null) is { } ticket)
-            _queue!.Leave(ticket);
+            _queue!.Leave(ticket, hasCallerLeft);
     }
 
     public bool TryBeginLongPoll(LongPollKind kind)
@@ -98,7 +99,7 @@ internal sealed class RequestAdmission : ILongPollAdmission, IDisposable
 
     public void Dispose()
     {
-        EndWork();
+        EndWork(hasCallerLeft: _ticket is not null && HasCallerLeft);
         if (Interlocked.Exchange(ref _isLongPoll, false))
             _server.LongPolls.Remove(_shareName);
     }

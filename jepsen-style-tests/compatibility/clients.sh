@@ -15,7 +15,7 @@ previous="$(tests/scripts/previous-release.sh program)" || abort "the previous r
 publish "$scratch/bin"
 RAFTQUEUE_BUILT="" check "the previous release's clients work with this release's nodes" conforms "$previous" "$scratch/bin"
 check "this release's clients work with the previous release's nodes" conforms . "$previous/out/program"
-options=(--begun-by "$previous" --scenario generated_programs --programs 24)
+options=(--begun-by "$previous" --scenario generated_programs --programs 24 --scenario wait_of_an_earlier_worker_ends)
 check "this release's workers resume the jobs that the previous release's workers began" conforms . "$scratch/bin"
 oldest="$(tests/scripts/previous-release.sh --oldest program)" || abort "the oldest release builds"
 options=(--scenario ordered_handler_gets_single_jobs_from_an_older_cluster --scenario receive_is_postponed_in_an_older_cluster)

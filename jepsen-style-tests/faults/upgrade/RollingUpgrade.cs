@@ -56,6 +56,8 @@ internal sealed class RollingUpgrade : IDisposable
         await _token.CreateAsync();
         using var earlier = new EarlierWork([.. _nodes.Select(node => node.Address)], _checks);
         await earlier.CreateAsync();
+        WaitingOrder? waiting = initialVersion >= 3 ? new(Client(2), _checks) : null;
+        await (waiting?.BeginAsync() ?? Task.CompletedTask);
         await ExpectTestCommandAsync("the previous release lacks the new command", via: 1, "404 not_found");
 
         Restart(1, _current);
@@ -82,6 +84,7 @@ internal sealed class RollingUpgrade : IDisposable
         await earlier.RenewReservationAsync();
         _checks.That("the upgrade succeeds", await Client(1).Administration.UpgradeClusterAsync() == _version);
         await earlier.FinishAsync();
+        await (waiting?.FinishAsync() ?? Task.CompletedTask);
         await StepAsync("the cluster version is raised", leader: 1);
         await ExpectVersionAsync("every node has the new cluster version", _version);
         await ExpectTestCommandAsync("after the upgrade, the new command is applied", via: 2, "200");

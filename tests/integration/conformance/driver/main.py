@@ -25,7 +25,7 @@ import timing_scenarios
 import worker_scenarios
 from cluster import Cluster
 from failover_scenario import LeaderKiller, leader_killed
-from message_scenarios import earlier_worker_leaves_a_receiving_job, orders_get_their_messages_despite_kills
+from message_scenarios import orders_get_their_messages_despite_kills
 from processes import kill_all
 from programs import examples, from_step
 from programs.comparison import generated_programs, mistakes_lose_no_work
@@ -50,6 +50,7 @@ SCENARIOS = [
 SINCE_VERSION_3 = ordered_scenarios.SCENARIOS + ordered_outcome_scenarios.SCENARIOS + message_scenarios.SCENARIOS
 SINCE_VERSION_3 += receive_scenarios.SCENARIOS
 SINCE_VERSION_4 = ordered_outcome_scenarios.SINCE_VERSION_4 + ordered_scenarios.SINCE_VERSION_4 + receive_scenarios.SINCE_VERSION_4
+WITH_EARLIER_WORKERS = [message_scenarios.earlier_worker_leaves_a_receiving_job, message_scenarios.wait_of_an_earlier_worker_ends]
 BEFORE_VERSION_3 = ordered_scenarios.BEFORE_VERSION_3 + message_scenarios.BEFORE_VERSION_3
 
 # Concurrent top-level steps need an asynchronous handler.
@@ -80,7 +81,7 @@ def parse_arguments():
     parser.add_argument("--language", action="append", choices=list(commands(Path())))
     scenarios = [*SCENARIOS, *timing_scenarios.SCENARIOS, mistakes_lose_no_work, generated_programs, leader_killed]
     scenarios += [large_states, step_cost, *SINCE_VERSION_3, *SINCE_VERSION_4, *BEFORE_VERSION_3]
-    scenarios += [earlier_worker_leaves_a_receiving_job, orders_get_their_messages_despite_kills]
+    scenarios += [*WITH_EARLIER_WORKERS, orders_get_their_messages_despite_kills]
     parser.add_argument("--scenario", action="append", choices=[scenario.__name__ for scenario in scenarios])
     parser.add_argument("--programs", type=int, default=10, help="the number of generated programs")
     parser.add_argument("--seed", type=int, default=1, help="the seed of the first generated program")
@@ -124,7 +125,7 @@ def run_all(arguments):
     )
     run_concurrently([generated_programs], 2, range(arguments.seed, arguments.seed + arguments.programs), earlier)
     if version >= 3:
-        run_concurrently([earlier_worker_leaves_a_receiving_job] if earlier else [], len(languages), earlier)
+        run_concurrently(WITH_EARLIER_WORKERS if earlier else [], len(languages), earlier)
         run_concurrently([orders_get_their_messages_despite_kills], len(languages))
     run_concurrently([leader_killed], len(languages), LeaderKiller(cluster, len(languages)))
 

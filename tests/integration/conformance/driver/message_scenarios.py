@@ -152,6 +152,20 @@ def earlier_worker_leaves_a_receiving_job(t, earlier_commands):
     t.expect_one_attempt(job_id)
 
 
+def wait_of_an_earlier_worker_ends(t, earlier_commands):
+    job_id = t.enqueue(receives=receives(0, LONG_MS))
+    command, t.command = t.command, earlier_commands[t.language]
+    earlier = t.worker()
+    await_wait(t, job_id, 1)
+    earlier.stop()
+    t.command = command
+    current = t.worker()
+    send(t, job_id, "a")
+    t.expect_one_attempt(job_id)
+    current.stop()
+    expect("the messages", received([earlier, current], job_id), [None, [0, "a"]])
+
+
 def orders_get_their_messages_despite_kills(t):
     t.cluster.call("PATCH", f"/v1/queues/{t.queue}", {"defaults": {"retry": {"baseMs": 100}}})
     ids = t.enqueue_all([t.job(receives=receives(*[LONG_MS] * 3), options={"unique": {"key": str(i)}}) for i in range(ORDERS)])

@@ -69,6 +69,27 @@ public sealed class ScheduleTests : IDisposable
     }
 
     [Theory]
+    [InlineData(10, 2)]
+    [InlineData(8, 1)]
+    [InlineData(20, 1)]
+    public void AManualRunDropsTheNextOneOnlyIfItsWindowIsNotThePeriod(int windowMinutes, int expectedJobs)
+    {
+        var job = new PlainJob
+        {
+            Key = "report",
+            Until = UniqueUntil.Window,
+            WindowMs = windowMinutes * Minute,
+        };
+        Put(new PlainSchedule { EveryMs = 10 * Minute, Job = job });
+        ProposeTimes(Start, Times(1, 4));
+        Advance(5 * Minute);
+        _shard.Run(CommandType.RunSchedule, Bodies.Schedule("s"), single: true);
+        RecordFired();
+        Advance(5 * Minute);
+        Assert.Equal(expectedJobs, _fired.Count);
+    }
+
+    [Theory]
     [InlineData(3, ConflictChoice.Return, false, false)]
     [InlineData(3, ConflictChoice.Reject, true, true)]
     [InlineData(4, ConflictChoice.Return, true, false)]

@@ -64,24 +64,34 @@ public static class EarlyChecker
 
         foreach (Operation call in Endings(record, job))
         {
-            if (call.Kind == OperationKind.Ack || (call.Kind == OperationKind.Nack && FollowsUnfinishedMember(record, job, call)))
+            if (call.Kind == OperationKind.Ack)
+                continue;
+            if (
+                call.Kind == OperationKind.Nack
+                && FollowsUnfinishedMember(record, job, call.Fence, ack => ack.Index < call.Index)
+            )
                 continue;
             if ((call.DelayMs ?? BackOff(record, job, call)) is { } delay)
                 yield return (call, delay);
         }
     }
 
-    /// <summary>Returns whether a job's ordered batch has an earlier job that was not acked before the nack.</summary>
-    private static bool FollowsUnfinishedMember(RunRecord record, JobId job, Operation nack) =>
-        record
-            .GrantsByJob[job.Key()]
-            .Where(own => own.Grant.Fence == nack.Fence && own is { Call.OrderedBatchTypes: not null, Grant.Group: not null })
-            .SelectMany(own => own.Call.Grants.Where(other => other.Fence < own.Grant.Fence && other.Group == own.Grant.Group))
-            .Any(earlier =>
-                !record
-                    .CallsByJob[earlier.Job.Key()]
-                    .Any(call => call is { Kind: OperationKind.Ack, TokenAccepted: true } && call.Index < nack.Index)
-            );
+    /// <summary>
+    /// Returns whether a lease's ordered batch has an earlier job that was not acked before a failure, which then has no backoff.
+    /// </summary>
+    internal static bool FollowsUnfinishedMember(
+        RunRecord record,
+        JobId job,
+        ulong fence,
+        Func<Operation, bool> precedesFailure
+    ) =>
+        (
+            from own in record.GrantsByJob[job.Key()]
+            where own.Grant.Fence == fence && own is { Call.OrderedBatchTypes: not null, Grant.Group: not null }
+            from other in own.Call.Grants
+            where other.Fence < fence && (other.Queue, other.Group) == (own.Grant.Queue, own.Grant.Group)
+            select record.CallsByJob[other.Job.Key()]
+        ).Any(calls => !calls.Any(call => call is { Kind: OperationKind.Ack, TokenAccepted: true } && precedesFailure(call)));
 
     /// <summary>
     /// Returns the calls that set an absolute due time for the job, each with that time (cluster time, Unix ms).

@@ -163,6 +163,9 @@ public static class FenceChecker
         long ends = extend?.ExpiresAtMs ?? earlier.Grant.ExpiresAtMs;
         bool backsOff =
             sameJob
+            && !EarlyChecker.FollowsUnfinishedMember(record, job, earlier.Grant.Fence, ack =>
+                record.StampOf(job, ack.Index) < ends
+            )
             && !record.MayHaveBeenRevived(job, JobState.Dead, earlier.Call.Index, later.Call.Index)
             && !record.MayHaveBeenRetriedNow(job, earlier.Call.Index, later.Call.Index);
         long failures = record.FailuresAfter(job, earlier.Grant.Fence)!.Value;

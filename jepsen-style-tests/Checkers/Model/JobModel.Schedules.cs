@@ -104,7 +104,7 @@ public sealed partial class JobModel
             return Head(ResultCode.ScheduleNotFound);
         if (IsForbidden(schedule.Spec.Queue))
             return Forbidden();
-        (ResultCode code, string rows) = EnqueueFor(schedule, Now, schedule.Spec.Job);
+        (ResultCode code, string rows) = EnqueueFor(schedule, time: null);
         return code == ResultCode.Ok ? Accept(key, rows) : Head(code) + rows;
     }
 
@@ -156,11 +156,7 @@ public sealed partial class JobModel
         ModelEffect lastOfCommand = Last;
         bool wasFull = StateIsFull;
         StateIsFull = FireCodes.TryDequeue(out ResultCode storeCode) && storeCode == ResultCode.StateFull;
-        (ResultCode code, _) = EnqueueFor(
-            schedule,
-            time,
-            Gates.AlignsScheduleWindows ? schedule.JobAt(time, Now) : schedule.Spec.Job
-        );
+        (ResultCode code, _) = EnqueueFor(schedule, time);
         if (Gates.ShowsScheduleDuplicates && Last.Enqueued is [(_, false, not true)])
             (schedule.ErrorAt, schedule.Error) = (Now, ResultCode.UniqueConflict);
         if (code != ResultCode.Ok)
@@ -198,9 +194,10 @@ public sealed partial class JobModel
     private static bool IsUnfinishedOf(ModelSchedule schedule, ModelJob job) =>
         job.FiredBy == schedule && !job.IsRemoved && !job.State.IsFinished();
 
-    private (ResultCode Code, string Rows) EnqueueFor(ModelSchedule schedule, long time, PlainJob job)
+    private (ResultCode Code, string Rows) EnqueueFor(ModelSchedule schedule, long? time)
     {
-        (_firing, _firedFor) = (schedule, time);
+        (_firing, _firedFor) = (schedule, time ?? Now);
+        PlainJob job = Gates.AlignsScheduleWindows ? schedule.JobAt(time, Now) : schedule.Spec.Job;
         Last = new ModelEffect();
         (ResultCode Code, string Rows) done = EnqueueAll(schedule.Spec.Queue, single: true, [job]);
         _firing = null;

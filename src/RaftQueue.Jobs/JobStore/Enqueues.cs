@@ -148,7 +148,8 @@ internal sealed partial class Enqueues(
         if (replaced == false && _jobs.Load(holder).WaitsToRun)
         {
             (isNew, replaced, spec.IsDead, spec.IsConflicting) = (true, null, true, true);
-            spec.Error = Replacements.ConflictError;
+            bool hasMessages = _revisions.ProtectsMessages(_jobs.Load(holder), spec);
+            spec.Error = hasMessages ? Replacements.MessagesError : Replacements.ConflictError;
         }
 
         if (!isNew && spec.UniqueKey.IsEmpty && _derivedKey.LacksAllValues(spec))

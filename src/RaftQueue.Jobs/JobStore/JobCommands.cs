@@ -26,9 +26,7 @@ internal sealed class JobCommands(
             return ResultCode.JobNotFound;
         if (command.IfVersion is { } version && version != _state.VersionOf(job))
             return ResultCode.VersionMismatch;
-        // Any other job continues where it stopped, so its state may refer to its messages.
-        bool deletesTooEarly = command.Messages == MessageChoice.Delete && job.State != JobState.Succeeded;
-        if (deletesTooEarly && _state.Gates.RequiresMessageChoice && _state.Mailboxes.HasMessages(job))
+        if (job.State != JobState.Succeeded && MustDeleteMessages(job, command.Messages))
             return ResultCode.HasMessages;
         if (type == CommandType.Cancel)
         {
@@ -178,6 +176,12 @@ internal sealed class JobCommands(
                 return ResultCode.HasMessages;
             _revisions.StartOver(queue, command.Slot, ref job, command.Messages);
         }
+        else if (MustDeleteMessages(job, command.Messages))
+        {
+            if (job.State != JobState.Succeeded)
+                return ResultCode.HasMessages;
+            _state.Mailboxes.Delete(job);
+        }
 
         // A handler that starts over reads from the first message, which may already exist.
         if (command.Fields.HasFlag(ChangedFields.ResumeState))
@@ -202,6 +206,10 @@ internal sealed class JobCommands(
             views.WriteJobResult(command.Slot);
         return ResultCode.Ok;
     }
+
+    /// <summary>Only a job that starts over can comply, because the state of any other may refer to its messages.</summary>
+    private bool MustDeleteMessages(in JobRecord job, MessageChoice choice) =>
+        choice == MessageChoice.Delete && _state.Gates.RequiresMessageChoice && _state.Mailboxes.HasMessages(job);
 
     private long GrowthOf(in JobRecord job, scoped in ChangeCommand command)
     {

@@ -9,6 +9,8 @@ internal sealed class Replacements(ShardState state, StateChanges states, JobLif
     /// <summary>The error of a replacement that is stored as a dead job, because no rejection could be returned.</summary>
     public static ReadOnlySpan<byte> ConflictError => "unique_conflict: this job cannot replace the job that holds its key"u8;
 
+    public static ReadOnlySpan<byte> MessagesError => "unique_conflict: the job that holds this job's key has messages"u8;
+
     /// <summary>
     /// Implements <c>onConflict: replace</c>: replaces the payload, content, priority and due time of the job that holds the
     /// unique key with those of the new job. The existing job also gets the new job's dependencies, because the new payload must

@@ -132,7 +132,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
                 Remove(slot);
                 return ResultCode.Ok;
             case CommandType.RunSchedule:
-                return EnqueueFor(slot, SpecOf(schedule), new Occurrence(schedule.NameText(), _entry.Now, NextMs: null));
+                return EnqueueFor(slot, SpecOf(schedule), Occurrence.Manual(_entry.Now, schedule));
             default:
                 schedule.Paused = type == CommandType.PauseSchedule;
                 if (schedule.Paused)
@@ -198,7 +198,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
         }
 
         _entry.NeedsResult = false;
-        ResultCode code = EnqueueFor(slot, spec, new Occurrence(schedule.NameText(), time, schedule.Times[0]));
+        ResultCode code = EnqueueFor(slot, spec, Occurrence.At(time, schedule));
         _entry.MixOutcome((ulong)code);
         _entry.Output.FireCodes.Add(code);
         if (code == ResultCode.Ok && enqueues.WasLastDropped && _state.Gates.ShowsScheduleDuplicates)

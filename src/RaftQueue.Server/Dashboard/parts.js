@@ -127,7 +127,8 @@ export function Action({ press, question, kind = 'plain', label, title, disabled
         <p>${question.text}</p>${question.details}
         <div class="buttons">
           <button type="button" onClick=${() => setAsking(false)}>Go back</button>
-          <button type="button" class=${kind === 'danger' ? 'danger' : 'main'} onClick=${run}>${question.yes}</button>
+          <button type="button" class=${kind === 'danger' ? 'danger' : 'main'} disabled=${question.isIncomplete}
+            onClick=${run}>${question.yes}</button>
         </div>
       <//>`
     }

@@ -130,6 +130,10 @@ public sealed class MessageTests
             Assert.Matches("\"keep\".*\"delete\"", (string)rejected.Json["detail"]!);
             Assert.Equal(400, node.Send($"PATCH /v1/jobs/{id}", "{'priority':1,'messages':'delete'}").Status);
             Assert.Equal(400, node.Send($"PATCH /v1/jobs/{id}", "{'payload':3,'messages':'drop'}").Status);
+            Assert.Equal(409, node.Send($"PATCH /v1/jobs/{id}", "{'payload':2,'messages':'delete'}").Status);
+            node.Accepted("ack", node.Lease("q"));
+            node.Ok($"PATCH /v1/jobs/{id}", "{'payload':2,'messages':'delete'}");
+            Assert.Equal("", Read(node, id));
         });
 
     [Theory]
@@ -151,6 +155,11 @@ public sealed class MessageTests
             node.Accepted("ack", node.Lease("$b"), $"'then':[{{'queue':'$a',{members},{Replace}}}]");
             JsonNode counts = node.Ok("GET /v1/queues/$a")["counts"]!;
             Assert.Equal((1, 1), ((int)counts["ready"]!, (int)counts["dead"]!));
+            Assert.EndsWith(
+                "has messages",
+                $"{node.Ok("GET /v1/jobs?state=dead")["jobs"]![0]!["error"]}",
+                StringComparison.Ordinal
+            );
             Assert.Equal((1, "paid/0="), ((int)node.Job(id)["payload"]!, Read(node, id)));
         });
 

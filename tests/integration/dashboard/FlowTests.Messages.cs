@@ -47,6 +47,7 @@ public sealed partial class FlowTests
             );
             await page.GetByRole(AriaRole.Button, new() { Name = "Run again" }).ClickAsync();
             ILocator dialog = page.GetByRole(AriaRole.Dialog);
+            await Expect(dialog.GetByRole(AriaRole.Button, new() { Name = "Run again" })).ToBeDisabledAsync();
             await dialog.GetByLabel("The job has 2 messages").SelectOptionAsync("delete");
             await SaveAsync(page, "run-again-with-messages");
             await dialog.GetByRole(AriaRole.Button, new() { Name = "Run again" }).ClickAsync();

@@ -36,14 +36,17 @@ public sealed class ModelSchedule
     internal long? TimerAt { get; set; }
 
     /// <summary>
-    /// Returns the job of the occurrence before <see cref="Times"/>. Its unique window begins at that occurrence, and ends just
-    /// before the next one if it would pass it by at most an hour and 5%.
+    /// Returns the job of the occurrence before <see cref="Times"/>, or of a manual run if the time is null. Its unique window
+    /// begins then, and does not reach the next occurrence if it is within an hour and 5% of the period.
     /// </summary>
-    internal PlainJob JobAt(long time, long now)
+    internal PlainJob JobAt(long? time, long now)
     {
-        long excessMs = Spec.Job.WindowMs - (Times[0] - time);
-        bool isShortened = excessMs is >= 0 and <= 3_600_000 && 100 * excessMs <= 5 * Spec.Job.WindowMs;
-        return Spec.Job with { WindowMs = Math.Max(0, (isShortened ? Times[0] - 1 : time + Spec.Job.WindowMs) - now) };
+        long endMs = (time ?? now) + Spec.Job.WindowMs;
+        long? periodMs = time is null ? (Times.Count > 1 && !Paused ? Times[1] - Times[0] : null) : Times[0] - time;
+        long differenceMs = Math.Abs(Spec.Job.WindowMs - periodMs ?? long.MaxValue);
+        if (differenceMs <= 3_600_000 && 100 * differenceMs <= 5 * Spec.Job.WindowMs)
+            endMs = Math.Min(endMs, Times[0] - 1);
+        return Spec.Job with { WindowMs = Math.Max(0, endMs - now) };
     }
 
     public override string ToString() =>

@@ -135,7 +135,8 @@ internal static class Outcomes
             ResultCode.HasMessages => new Problem(
                 ProblemCode.WrongState,
                 "The job has messages. To change its payload or run it again after success, set messages to \"keep\", so that "
-                    + "it receives them again from the first, or to \"delete\". Any other retry can only keep them."
+                    + "it receives them again from the first, or to \"delete\". With the same payload, a job that has not "
+                    + "succeeded continues where it stopped, so it can only keep them."
             ),
             ResultCode.MailboxFull => new Problem(
                 ProblemCode.PayloadTooLarge,

@@ -162,9 +162,11 @@ function Buttons({ job, path, refresh }) {
       ? 'The job has already succeeded. It will wait for another event.'
       : 'The job has already succeeded. Its side effects will be repeated.',
     details: html`<${MessageChoice} count=${messageCount} choice=${choice} setChoice=${setChoice} />`,
+    isIncomplete: messageCount > 0 && !choice,
     yes: 'Run again',
   };
   const runAgain = async () => {
+    setChoice('');
     await changeWithMessages('POST', `${path}/retry`, [], choice);
     await refresh();
   };

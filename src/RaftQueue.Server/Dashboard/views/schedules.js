@@ -158,7 +158,9 @@ function Row({ schedule, edit, refresh }) {
       <td data-label="Last job"><span>
         ${lastJob ? html`<${LastJob} key=${lastJob} id=${lastJob} />` : 'None yet'}
         ${
-          lastError && html`<br /><span class="alarm">Rejected <${Time} at=${lastError.at} />: ${lastError.detail}</span>`
+          lastError?.code === 'unique_conflict'
+            ? html`<br /><small>Skipped a duplicate <${Time} at=${lastError.at} /></small>`
+            : lastError && html`<br /><span class="alarm">Rejected <${Time} at=${lastError.at} />: ${lastError.detail}</span>`
         }</span></td>
       <td class="actions">${
         may('operate') &&

@@ -22,7 +22,7 @@ internal static class JobCommand
 
     private static readonly Argument<string?> Payload = new("PAYLOAD")
     {
-        Description = "The new payload as JSON, if any. A different one deletes the job's finished steps and its messages.",
+        Description = "The new payload as JSON, if any. A different one makes the job start over; see --messages.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 

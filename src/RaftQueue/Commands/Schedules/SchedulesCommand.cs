@@ -93,6 +93,7 @@ internal static class SchedulesCommand
             DateTimeOffset next = schedule.NextRuns[0];
             string remark =
                 schedule.Paused ? "paused"
+                : schedule.LastError is { Code: "unique_conflict" } duplicate ? $"skipped a duplicate at {Utc(duplicate.At)}"
                 : schedule.LastError is { } error ? $"{error.Code} at {Utc(error.At)}"
                 : "";
             (string local, string utc) = IsManual(schedule) ? ("", "") : (Local(next), Utc(next));

@@ -60,7 +60,9 @@ async function drain(system, { queue, count, concurrency, batch, connections, li
       await pool.at(-1);
       for (const { number } of payloads) end(number);
     };
-    stops = Array.from({ length: workers }, (_, index) => system.work(queue, concurrency, batch ? handleBatch : handle, index, batch));
+    stops = Array.from({ length: workers }, (_, index) =>
+      system.work(queue, concurrency, batch ? handleBatch : handle, index, batch),
+    );
   });
   const confirmedAt = Math.max(...(await Promise.all(stops.map((stop) => stop(count)))));
   return { seconds: (confirmedAt - startedAt) / 1000, cpuSeconds: ownCpuSeconds() - cpuBefore };

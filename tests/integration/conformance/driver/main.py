@@ -49,7 +49,9 @@ SCENARIOS = [
 ]
 SINCE_VERSION_3 = ordered_scenarios.SCENARIOS + ordered_outcome_scenarios.SCENARIOS + message_scenarios.SCENARIOS
 SINCE_VERSION_3 += receive_scenarios.SCENARIOS
-SINCE_VERSION_4 = ordered_outcome_scenarios.SINCE_VERSION_4 + ordered_scenarios.SINCE_VERSION_4 + receive_scenarios.SINCE_VERSION_4
+SINCE_VERSION_4 = (
+    ordered_outcome_scenarios.SINCE_VERSION_4 + ordered_scenarios.SINCE_VERSION_4 + receive_scenarios.SINCE_VERSION_4
+)
 WITH_EARLIER_WORKERS = [message_scenarios.earlier_worker_leaves_a_receiving_job, message_scenarios.wait_of_an_earlier_worker_ends]
 BEFORE_VERSION_3 = ordered_scenarios.BEFORE_VERSION_3 + message_scenarios.BEFORE_VERSION_3
 

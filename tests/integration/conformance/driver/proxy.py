@@ -4,7 +4,7 @@ import contextlib
 import http.client
 import http.server
 import json
-import select
+import selectors
 import socket
 import threading
 import time
@@ -157,6 +157,14 @@ def _without_details(value):
     }
 
 
+def _readable(sockets, timeout_seconds=None):
+    """Unlike `select`, `poll` accepts the descriptors above 1,023 that a whole run reaches."""
+    with selectors.PollSelector() as selector:
+        for each in sockets:
+            selector.register(each, selectors.EVENT_READ)
+        return [key.fileobj for key, _ in selector.select(timeout_seconds)]
+
+
 class _Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
@@ -189,7 +197,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     def _perform(self, action, exchange):
         if isinstance(action, Delay):
             while not action.is_over():
-                if select.select([self.connection], [], [], 0.1)[0]:
+                if _readable([self.connection], timeout_seconds=0.1):
                     raise ConnectionAbortedError
             action, exchange.outlasted_delay = None, True
         if action == STALL:
@@ -206,7 +214,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         try:
             node.request(self.command, self.path, body, dict(self.headers) | {"Accept-Encoding": "identity"})
             # A client that closes its connection must end its long poll on the node too.
-            if node.sock not in select.select([node.sock, self.connection], [], [])[0]:
+            if node.sock not in _readable([node.sock, self.connection]):
                 raise ConnectionAbortedError
             response = node.getresponse()
             exchange.answered_at = time.time()

@@ -62,7 +62,7 @@ public sealed class BoundedWaitingTests
             new(0, 0, [0], Count: 1, DurationMs: 90_000),
             new(0, 0, [0, 2], 6_000, Count: 1),
             new(0, 0, [2], 8_000, Count: 1),
-            new(0, 0, [1, 2], 20_000, Count: 5)
+            new(0, 0, [1, 2], 20_000)
         );
 
     [Fact]

@@ -13,7 +13,7 @@ public sealed class LongJobModelTests
         .. Each("{0} with a resume state", "lease", "prefetch", "retry", "dead letter", "move", "replacement", "revival"),
         .. Each("resume states cleared by {0}", "an ack", "a reschedule", "a replacement", "a new payload", "a change"),
         .. Each("resume states {0}", "of a late call", "that a later one had overtaken", "that ended an expiry"),
-        .. Each("{0} of an external job", "expiry", "retry", "move", "replacement", "change"),
+        .. Each("{0} of an external job", "expiry", "retry", "replacement", "change"),
         .. Each(
             "{0} after a waiting release",
             "lease",

@@ -123,7 +123,7 @@ internal sealed class EmbeddedNode : IDisposable
         }
 
         _ = new CapacityMonitor(_server.Capacity, _server.Logger).RunAsync(_server.Stopping);
-        _ = _server.Admission.RunAsync(_server.Stopping);
+        _ = _server.SweepAsync();
     }
 
     private async Task StopWithinTimeoutAsync()

@@ -121,8 +121,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
             _ = host.WatchAsync();
             _ = host.WatchRemovalAsync();
             _ = new CapacityMonitor(server.Capacity, logger).RunAsync(server.Stopping);
-            _ = server.CloseRevokedConnectionsAsync();
-            _ = server.Admission.RunAsync(server.Stopping);
+            _ = server.SweepAsync();
             host.WatchCertificate("PeerTls", options.PeerTls);
             host.WatchCertificate("HTTPS", options.HttpsCertificate);
             return host;

@@ -95,12 +95,13 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
         return false;
     }
 
-    /// <summary>Closes the connections of revoked and expired tokens until the node stops.</summary>
-    public async Task CloseRevokedConnectionsAsync()
+    /// <summary>Ends overlong waits for admission, and closes the connections of invalid tokens, until the node stops.</summary>
+    public async Task SweepAsync()
     {
         CancellationToken stopping = Stopping;
         while (!stopping.IsCancellationRequested)
         {
+            Admission.Sweep();
             connections.CloseRevoked(Services.Access.IsValid);
             await Task.Delay(TimeSpan.FromSeconds(1), stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

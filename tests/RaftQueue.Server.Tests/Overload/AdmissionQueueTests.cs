@@ -1,4 +1,3 @@
-using System.Net;
 using RaftQueue.Server.Hosting;
 using static RaftQueue.Server.Tests.Overload.SimulatedRoute;
 
@@ -210,19 +209,5 @@ public sealed class AdmissionQueueTests
         _route.Send();
         _route.Run(9_000);
         Assert.InRange(_route.Calls[^1].DurationMs, 0, 9_000);
-    }
-
-    [Fact]
-    public void HandshakesOfAQuietHostGoFirstAndThenTheNewest()
-    {
-        var waiting = new WaitingHandshakes<string>();
-        waiting.Add("flood 1", IPAddress.Loopback, nowMs: 0);
-        waiting.Add("probe", IPAddress.IPv6Loopback, nowMs: 1);
-        waiting.Add("flood 2", IPAddress.Loopback, nowMs: 2);
-        waiting.Add("flood 3", IPAddress.Loopback, nowMs: 3);
-        Assert.Equal(("probe", "flood 3"), (waiting.TakeNext(), waiting.TakeNext()));
-        const long Later = WaitingHandshakes<string>.MaxWaitMs;
-        Assert.Equal(("flood 1", null), (waiting.TakeExpired(Later), waiting.TakeExpired(Later)));
-        Assert.Equal(("flood 2", null), (waiting.TakeNext(), waiting.TakeNext()));
     }
 }

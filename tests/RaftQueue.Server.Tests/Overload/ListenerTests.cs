@@ -20,12 +20,16 @@ public sealed class ListenerTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n", null)]
     [InlineData("HTTP/1.1\r\n\r\nGET / HTTP/1.1\r\n\r\n", null)]
     [InlineData("HTTP/1.1\r\nHost: a\r\n", null)]
+    [InlineData("HTTP/1.1\r\nContent-Length: two\r\n\r\n", null)]
+    [InlineData("HTTP/1.1\r\nno colon\r\n\r\n", null)]
+    [InlineData("HTTP/3.7\r\n\r\n", null)]
     public void OnlyOneRequestOfAKnownLengthIsRejectedEarly(string rest, bool? isKeepAlive)
     {
         byte[] bytes = Encoding.ASCII.GetBytes($"POST /v1/queues/q/jobs?waitMs=0 {rest}");
-        Assert.Equal(isKeepAlive, PeekedRequest.TryParse(bytes, out PeekedRequest request) ? request.IsKeepAlive : null);
-        if (isKeepAlive is not null)
-            Assert.Equal("POST /v1/queues/*/jobs", NodeAdmission.RouteOf(request.Method, request.Path));
+        var request = PeekedRequest.Parse(bytes);
+        Assert.Equal(isKeepAlive, request?.IsKeepAlive);
+        if (request is not null)
+            Assert.Equal(("POST /v1/queues/*/jobs", ""), request.Classify(node.Host.Server));
     }
 
     /// <summary>The listener cannot name a route whose name contains a parameter, and so cannot reject it early.</summary>
@@ -46,7 +50,7 @@ public sealed class ListenerTests(TestNode node) : IClassFixture<TestNode>
         using var flood = new FloodBacklog(listener, log);
         List<Socket> diverted = [];
         using Socket first = await ConnectAndAcceptAsync("127.0.0.2");
-        flood.Divert(first);
+        flood.Divert(FloodBacklog.HostOf(first));
         flood.Poll(isShedding: true, nowMs: 0, diverted.Add);
         for (int i = 0; i < 10; i++)
         {
@@ -120,6 +124,36 @@ public sealed class ListenerTests(TestNode node) : IClassFixture<TestNode>
                 gate.Add(socket);
             }
         }
+    }
+
+    [Fact]
+    public async Task HandshakesOfAQuietHostGoFirstAndThenTheNewest()
+    {
+        var clock = new ManualClock();
+        using Socket listener = WebHosting.CreateListenSocket(new IPEndPoint(IPAddress.Loopback, 0));
+        listener.Listen();
+        using var flood = new FloodBacklog(listener, NullLogger.Instance);
+        using var gate = new TlsGate(new NodeAdmission(node.Host.Node, clock, NullLogger.Instance), flood);
+        List<Socket> clients = [];
+        List<Socket> accepted = [];
+        foreach (string host in (string[])["127.0.0.2", "127.0.0.3", "127.0.0.2", "127.0.0.2"])
+        {
+            clients.Add(new TcpClient(new IPEndPoint(IPAddress.Parse(host), 0)).Client);
+            await clients[^1].ConnectAsync(listener.LocalEndPoint!);
+            accepted.Add(await listener.AcceptAsync());
+            gate.Add(accepted[^1]);
+            clock.Advance(TimeSpan.FromMilliseconds(1));
+        }
+
+        Assert.Equal((accepted[1], accepted[3]), (gate.TakeNext(), gate.TakeNext()));
+        clock.Advance(TimeSpan.FromMilliseconds(30_000 - 4));
+        gate.Poll();
+        Assert.True(accepted[0].SafeHandle.IsClosed);
+        Assert.Null(gate.TakeNext()); // The node now sheds load, so it pauses after a slow handshake.
+        clock.Advance(TimeSpan.FromMilliseconds(250));
+        Assert.Equal((accepted[2], null), (gate.TakeNext(), gate.TakeNext()));
+        foreach (Socket socket in clients.Concat(accepted))
+            socket.Dispose();
     }
 
     /// <summary>Without free descriptors, every accept fails until the gate closes or passes on its connections.</summary>

@@ -84,15 +84,7 @@ internal sealed class NodeAdmission(Node node, IClock clock, ILogger logger) : I
             ServerLog.Overloaded(logger, shareName.Length == 0 ? route : $"{route} of the token '{shareName}'");
     }
 
-    public async Task RunAsync(CancellationToken stopping)
-    {
-        while (!stopping.IsCancellationRequested)
-        {
-            Sweep();
-            await Task.Delay(TimeSpan.FromSeconds(1), stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
+    /// <summary>Must be called every second.</summary>
     public void Sweep()
     {
         foreach ((_, AdmissionQueue queue) in _queues)

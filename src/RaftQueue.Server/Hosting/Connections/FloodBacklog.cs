@@ -15,6 +15,7 @@ namespace RaftQueue.Server.Hosting;
 internal sealed class FloodBacklog(Socket listener, ILogger logger) : IDisposable
 {
     private const int MaxHosts = 512;
+    private const int MinFloodDrops = 8;
     private const long CloseDelayMs = 2_000;
     private const int SocketLevel = 1; // SOL_SOCKET, and two of its options
     private const int ReusePort = 15;
@@ -22,7 +23,8 @@ internal sealed class FloodBacklog(Socket listener, ILogger logger) : IDisposabl
 
     private static readonly int Backlog = 32 * Environment.ProcessorCount;
 
-    private readonly HashSet<int> _hosts = []; // the last 32 bits of each address
+    private readonly HashSet<int> _hosts = [];
+    private readonly Dictionary<int, int> _drops = [];
     private Socket? _socket;
     private int _divertedCount;
     private long _usedAtMs;
@@ -30,20 +32,33 @@ internal sealed class FloodBacklog(Socket listener, ILogger logger) : IDisposabl
 
     public bool IsActive => _socket is not null || _hosts.Count > 0;
 
-    /// <summary>Diverts further connections from this connection's host, beginning with the next <see cref="Poll"/>.</summary>
-    public void Divert(Socket connection)
+    /// <summary>Identifies a caller's host by the last 32 bits of its address.</summary>
+    public static int HostOf(Socket connection) =>
+        BinaryPrimitives.ReadInt32BigEndian(((IPEndPoint)connection.RemoteEndPoint!).Address.GetAddressBytes().AsSpan(^4));
+
+    /// <summary>Diverts a host's further connections, beginning with the next <see cref="Poll"/>.</summary>
+    public void Divert(int host)
     {
-        Span<byte> address = stackalloc byte[16];
-        ((IPEndPoint)connection.RemoteEndPoint!).Address.TryWriteBytes(address, out int length);
         if (_hosts.Count < MaxHosts && !_hasFailed)
-            _hosts.Add(BinaryPrimitives.ReadInt32BigEndian(address[(length - sizeof(int))..]));
+            _hosts.Add(host);
     }
+
+    /// <summary>Counts a connection that was dropped unserved during the overload. Several divert their host.</summary>
+    public void RecordDrop(int host)
+    {
+        if ((_drops[host] = DropsOf(host) + 1) >= MinFloodDrops)
+            Divert(host);
+    }
+
+    public int DropsOf(int host) => _drops.GetValueOrDefault(host);
 
     /// <summary>Accepts the connections that are waiting, and ends the diversion once the node no longer sheds load.</summary>
     public void Poll(bool isShedding, long nowMs, Action<Socket> onAccepted)
     {
         if (!isShedding)
             _hosts.Clear();
+        if (!isShedding || _drops.Count > MinFloodDrops * MaxHosts)
+            _drops.Clear();
         if (_hosts.Count != _divertedCount)
             Update();
         for (int i = 0; i <= Backlog && _socket?.Poll(0, SelectMode.SelectRead) == true; i++)

@@ -1,89 +1,105 @@
+using System.Buffers;
 using System.Globalization;
 using System.Text;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http;
+using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Endpoints;
+using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>The few parts of an HTTP/1 request that an <see cref="EarlyRejection"/> needs.</summary>
-internal ref struct PeekedRequest
+/// <summary>The parts of an HTTP/1 request that a <see cref="PlainGate"/> needs, as Kestrel's own parser reads them.</summary>
+internal sealed class PeekedRequest : IHttpRequestLineHandler, IHttpHeadersHandler
 {
-    private const int MaxHeadBytes = 8 * 1024;
+    private static readonly HttpParser<PeekedRequest> Parser = new(showErrorDetails: false);
+    private static readonly byte[] Problem = ProblemReplies.Write(NodeAdmission.Rejection);
 
+    private string _method = "";
+    private string _path = "";
+    private string? _authorization;
+    private string? _sqsTarget;
     private int? _contentLength;
-
-    public string Method { get; private set; }
-
-    public string Path { get; private set; }
-
-    public string? Authorization { get; private set; }
-
-    public string? SqsTarget { get; private set; }
+    private bool _isAmbiguous;
+    private ReadOnlyMemory<byte> _body; // the part that has arrived
 
     public bool IsKeepAlive { get; private set; }
 
-    /// <summary>The part of the body that has arrived.</summary>
-    public ReadOnlySpan<byte> Body { get; private set; }
+    public int BodyBytes => _contentLength ?? 0;
 
-    public readonly int BodyBytes => _contentLength ?? 0;
+    public int MissingBytes => BodyBytes - _body.Length;
 
-    /// <summary>
-    /// Succeeds only if the bytes begin exactly one request whose length is unambiguous, so that no part of a body can be
-    /// mistaken for the next request.
-    /// </summary>
-    public static bool TryParse(ReadOnlySpan<byte> bytes, out PeekedRequest request)
+    private bool IsSqs => _method == "POST" && (_path == "/" || (_path[0] == '/' && SqsEndpoint.QueueOf(new(_path)) is not null));
+
+    /// <summary>Returns null unless the bytes begin exactly one request whose length is unambiguous.</summary>
+    public static PeekedRequest? Parse(ReadOnlyMemory<byte> bytes)
     {
-        request = default;
-        int headBytes = bytes.IndexOf("\r\n\r\n"u8);
-        if (headBytes is < 0 or > MaxHeadBytes)
-            return false;
-        foreach (Range range in bytes[..headBytes].Split("\r\n"u8))
+        var request = new PeekedRequest();
+        var reader = new SequenceReader<byte>(new ReadOnlySequence<byte>(bytes));
+        try
         {
-            ReadOnlySpan<byte> line = bytes[range];
-            if (
-                line.ContainsAny("\r\n"u8)
-                || !(range.Start.Value == 0 ? request.TryReadTarget(line) : request.TryReadHeader(line))
-            )
-                return false;
+            bool hasHead = Parser.ParseRequestLine(request, ref reader) && Parser.ParseHeaders(request, ref reader);
+            request._body = bytes[(int)reader.Consumed..];
+            return hasHead && !request._isAmbiguous && request.MissingBytes >= 0 ? request : null;
         }
-
-        request.Body = bytes[(headBytes + 4)..];
-        return request.Body.Length <= request.BodyBytes;
+        catch (BadHttpRequestException)
+        {
+            return null; // Kestrel reports the error to the caller.
+        }
     }
 
-    private bool TryReadTarget(scoped ReadOnlySpan<byte> line)
+    /// <summary>Returns null if Kestrel must serve the request, for example to log a failed authentication.</summary>
+    public (string Route, string ShareName)? Classify(ServerContext server)
     {
-        int space = line.IndexOf(" /"u8);
-        IsKeepAlive = line.EndsWith(" HTTP/1.1"u8);
-        if (space < 0 || !(IsKeepAlive || line.EndsWith(" HTTP/1.0"u8)))
-            return false;
-        ReadOnlySpan<byte> target = line[(space + 1)..];
-        Method = Encoding.Latin1.GetString(line[..space]);
-        Path = Encoding.Latin1.GetString(target[..target.IndexOfAny(" ?"u8)]);
-        return true;
+        ReadOnlySpan<byte> body = _body.Span;
+        if (BodyBytes > server.Limits.BodyBytes || (IsSqs && _sqsTarget is null && MissingBytes > 0))
+            return null; // An SQS action may be in the rest of the form.
+        string route = IsSqs ? SqsEndpoint.Classify(_sqsTarget, body).Route : NodeAdmission.RouteOf(_method, _path);
+        bool isLease = route.Equals(RequestClass.Lease.Route, StringComparison.OrdinalIgnoreCase);
+        if (isLease && (MissingBytes > 0 || body.IndexOf("finish"u8) >= 0 || body.Contains((byte)'\\')))
+            return null; // The request may have outcomes. JSON can escape the letters of a field's name.
+        if (server.Tokens.Length == 0)
+            return (route, "");
+        ReadOnlySpan<char> token = IsSqs ? SqsEndpoint.AccessKeyId(_authorization) : ClientProtocol.BearerToken(_authorization);
+        if (server.Services.Access.FindBySecret(token) is { } caller)
+            return (route, caller.ShareName ?? "");
+        return Authentication.FindConfigured(server, token) is null ? null : (route, "");
     }
 
-    private bool TryReadHeader(scoped ReadOnlySpan<byte> line)
+    /// <summary>Returns a complete 503 response. The SDKs of both SQS protocols retry one that has no body.</summary>
+    public byte[] EncodeRejection(bool keepsOpen)
     {
-        int colon = line.IndexOf((byte)':');
-        if (colon < 0 || line[..colon].ContainsAnyExceptInRange((byte)'!', (byte)'~'))
-            return false;
-        ReadOnlySpan<byte> name = line[..colon];
-        ReadOnlySpan<byte> value = line[(colon + 1)..].Trim((byte)' ');
+        (byte[] body, string type) = IsSqs || _method == "HEAD" ? ([], "") : (Problem, $"Content-Type: {MediaTypes.Problem}\r\n");
+        string headers = $"{(keepsOpen ? "" : "Connection: close\r\n")}Content-Length: {body.Length}\r\n{type}Retry-After: 1\r\n";
+        return [.. Encoding.ASCII.GetBytes($"HTTP/1.1 503 Service Unavailable\r\n{headers}\r\n"), .. body];
+    }
+
+    public void OnStartLine(HttpVersionAndMethod versionAndMethod, TargetOffsetPathLength targetPath, Span<byte> startLine)
+    {
+        IsKeepAlive = versionAndMethod.Version == HttpVersion.Http11;
+        _method = Encoding.Latin1.GetString(startLine[..versionAndMethod.MethodEnd]);
+        _path = Encoding.Latin1.GetString(startLine.Slice(targetPath.Offset, targetPath.Length));
+    }
+
+    public void OnHeader(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    {
+        _isAmbiguous |= Ascii.EqualsIgnoreCase(name, "Transfer-Encoding"u8) || Ascii.EqualsIgnoreCase(name, "Expect"u8);
         if (Ascii.EqualsIgnoreCase(name, "Content-Length"u8))
         {
-            if (
-                _contentLength is not null
-                || !int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int length)
-            )
-                return false;
-            _contentLength = length;
+            _isAmbiguous |= !int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int length);
+            (_isAmbiguous, _contentLength) = (_isAmbiguous || _contentLength is not null, length);
         }
-
-        if (Ascii.EqualsIgnoreCase(name, "Authorization"u8))
-            Authorization = Encoding.Latin1.GetString(value);
+        else if (Ascii.EqualsIgnoreCase(name, "Authorization"u8))
+            _authorization = Encoding.Latin1.GetString(value);
         else if (Ascii.EqualsIgnoreCase(name, "X-Amz-Target"u8))
-            SqsTarget = Encoding.Latin1.GetString(value);
+            _sqsTarget = Encoding.Latin1.GetString(value);
         else if (Ascii.EqualsIgnoreCase(name, "Connection"u8))
             IsKeepAlive &= Ascii.EqualsIgnoreCase(value, "keep-alive"u8);
-        return !Ascii.EqualsIgnoreCase(name, "Transfer-Encoding"u8) && !Ascii.EqualsIgnoreCase(name, "Expect"u8);
     }
+
+    public void OnHeadersComplete(bool endStream) { }
+
+    public void OnStaticIndexedHeader(int index) => throw new NotSupportedException("HTTP/1 has no indexed headers.");
+
+    public void OnStaticIndexedHeader(int index, ReadOnlySpan<byte> value) => OnStaticIndexedHeader(index);
 }

@@ -3,36 +3,31 @@ using System.Net.Sockets;
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>
-/// Keeps a plain connection from Kestrel for as long as its requests are rejected early. Closing it instead would make every
-/// retry pay for a new connection, which costs more than the rejection.
+/// Rejects plain HTTP requests before Kestrel pays for their connections. It only peeks at a request, and grants nothing:
+/// whatever it does not recognize goes to Kestrel. It holds a connection after a rejection, because closing it would make every
+/// retry pay for a new one.
 /// </summary>
 /// <param name="isHttp">False for Faktory, whose clients wait for the server's greeting.</param>
-internal sealed class PlainGate(ServerContext server, FloodBacklog flood, bool isHttp) : IConnectionGate
+internal sealed class PlainGate(ServerContext server, FloodBacklog flood, bool isHttp) : ConnectionGate(server.Admission, flood)
 {
     private const int MaxPassed = 64;
     private const long MaxIdleMs = 10_000;
 
     private static readonly int MaxHeld = 128 * Environment.ProcessorCount;
 
-    private readonly EarlyRejection _rejection = new(server, flood);
+    private readonly byte[] _buffer = new byte[64 * 1024];
     private readonly Queue<Socket> _passed = [];
     private readonly Dictionary<Socket, (long IdleSinceMs, int UnreadBytes)> _held = [];
 
-    public int ConnectionsPerTurn => 8 * Environment.ProcessorCount;
+    public override int ConnectionsPerTurn => 8 * Environment.ProcessorCount;
 
-    public bool IsEmpty => _passed.Count + _held.Count == 0;
+    public override bool IsEmpty => _passed.Count + _held.Count == 0;
 
-    public bool NeedsMore => _passed.Count < (server.Admission.IsShedding ? MaxPassed : 1);
+    public override bool NeedsMore => _passed.Count < (Admission.IsShedding ? MaxPassed : 1);
 
-    public void Add(Socket socket)
-    {
-        if (isHttp)
-            Examine(socket, TcpState.Of(socket));
-        else
-            _passed.Enqueue(socket);
-    }
+    public override void Add(Socket socket) => Examine(socket, TcpState.Of(socket));
 
-    public void Poll()
+    public override void Poll()
     {
         if (_held.Count == 0)
             return;
@@ -40,8 +35,11 @@ internal sealed class PlainGate(ServerContext server, FloodBacklog flood, bool i
         Socket.Select(readable, null, null, microSeconds: 0);
         foreach (Socket socket in readable)
         {
-            _held.Remove(socket, out (long, int) held);
-            Examine(socket, state: default, held); // saves a system call, because the next read reveals a closed connection
+            _held.Remove(socket, out var held);
+            if (held.UnreadBytes > 0)
+                Hold(socket, held.IdleSinceMs, held.UnreadBytes);
+            else
+                Examine(socket, state: default); // saves a system call, because the next read reveals a closed connection
         }
 
         // Kestrel gets the idle connections, because closing one could cut off a request that is on its way.
@@ -55,26 +53,71 @@ internal sealed class PlainGate(ServerContext server, FloodBacklog flood, bool i
         }
 
         bool IsIdle((long SinceMs, int UnreadBytes) held) =>
-            server.Admission.NowMs - held.SinceMs >= (server.Admission.IsShedding || held.UnreadBytes > 0 ? MaxIdleMs : 0);
+            Admission.NowMs - held.SinceMs >= (Admission.IsShedding || held.UnreadBytes > 0 ? MaxIdleMs : 0);
     }
 
-    public Socket? TakeNext() => _passed.TryDequeue(out Socket? socket) ? socket : null;
+    public override Socket? TakeNext() => _passed.TryDequeue(out Socket? socket) ? socket : null;
 
-    public void Dispose()
+    public override void Dispose()
     {
         foreach (Socket socket in _passed.Concat(_held.Keys))
             socket.Dispose();
     }
 
-    private void Examine(Socket socket, TcpState state, (long IdleSinceMs, int UnreadBytes) held = default)
+    private void Examine(Socket socket, TcpState state)
     {
-        if (held.UnreadBytes == 0) // The rest of a rejected body does not postpone the timeout.
-            held.IdleSinceMs = server.Admission.NowMs;
-        EarlyRejection.Result result = _rejection.Apply(socket, state, mayKeepOpen: _held.Count < MaxHeld, ref held.UnreadBytes);
-        if (result == EarlyRejection.Result.Passed)
+        if (!isHttp || !(state.HasTimedOut || Admission.IsShedding))
+        {
             _passed.Enqueue(socket);
-        else if (result == EarlyRejection.Result.Held)
-            _held.Add(socket, held);
+            return;
+        }
+
+        socket.Blocking = false;
+        int length = socket.Receive(_buffer, SocketFlags.Peek, out SocketError error);
+        if (length == 0 && error != SocketError.WouldBlock)
+            socket.Dispose();
+        else if (length == 0 && _held.Count < MaxHeld)
+            Hold(socket, Admission.NowMs, unreadBytes: 0);
+        else if (PeekedRequest.Parse(_buffer.AsMemory(0, length)) is not { } request || !TryShed(socket, state, request, length))
+            _passed.Enqueue(socket);
+    }
+
+    private bool TryShed(Socket socket, TcpState state, PeekedRequest request, int length)
+    {
+        if (request.Classify(server) is not var (route, shareName) || Admission.FindQueue(route) is not { } queue)
+            return false;
+        if (state.HasTimedOut)
+        {
+            Drop(socket, state, route, shareName);
+            return true;
+        }
+
+        // Closing a connection while its body arrives would reset it, and the caller would miss the response.
+        bool keepsOpen = request.IsKeepAlive && _held.Count < MaxHeld;
+        if ((request.MissingBytes > 0 && !keepsOpen) || !queue.RejectsNewConnection(shareName, queue.CostOf(request.BodyBytes)))
+            return false;
+        Admission.CountShed(route, shareName);
+        Flood.Divert(FloodBacklog.HostOf(socket));
+        byte[] response = request.EncodeRejection(keepsOpen);
+        // Either call falls short only if the client has left or does not read.
+        bool isComplete =
+            socket.Receive(_buffer.AsSpan(0, length), SocketFlags.None, out _) == length
+            && socket.Send(response, SocketFlags.None, out _) == response.Length;
+        if (keepsOpen && isComplete)
+            Hold(socket, Admission.NowMs, request.MissingBytes);
+        else
+            socket.Dispose();
+        return true;
+    }
+
+    /// <summary>Awaits the next request, after the rest of a rejected body. With MSG_TRUNC, Linux drops those bytes.</summary>
+    private void Hold(Socket socket, long idleSinceMs, int unreadBytes)
+    {
+        SocketError error = SocketError.Success;
+        for (int count = 1; unreadBytes > 0 && count > 0; unreadBytes -= count)
+            count = socket.Receive(_buffer.AsSpan(0, Math.Min(unreadBytes, _buffer.Length)), SocketFlags.Truncated, out error);
+        if (unreadBytes == 0 || error == SocketError.WouldBlock)
+            _held.Add(socket, (idleSinceMs, unreadBytes));
         else
             socket.Dispose();
     }

@@ -13,7 +13,7 @@ namespace RaftQueue.Server.Hosting;
 internal sealed class SheddingListener(
     Socket listener,
     SocketConnectionContextFactory contexts,
-    IConnectionGate gate,
+    ConnectionGate gate,
     FloodBacklog flood,
     ServerContext server
 ) : IConnectionListener

@@ -44,7 +44,7 @@ internal sealed class SheddingTransport(IOptions<SocketTransportOptions> options
             loggers.CreateLogger("Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets")
         );
         var flood = new FloodBacklog(socket, Server.Logger);
-        IConnectionGate gate = Server.Options.Http.IsHttps
+        ConnectionGate gate = Server.Options.Http.IsHttps
             ? new TlsGate(Server.Admission, flood)
             : new PlainGate(Server, flood, isHttp: ((IPEndPoint)endpoint).Port != Server.Options.Faktory?.Port);
         return new(new SheddingListener(socket, contexts, gate, flood, Server));

@@ -3,62 +3,62 @@ using System.Net.Sockets;
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>Starts no TLS handshake for a caller that has left, and paces the others while the node sheds load.</summary>
-internal sealed class TlsGate(NodeAdmission admission, FloodBacklog flood) : IConnectionGate
+internal sealed class TlsGate(NodeAdmission admission, FloodBacklog flood) : ConnectionGate(admission, flood)
 {
     /// <summary>The pause after a handshake, as a multiple of the time that the thread pool needed to get past it.</summary>
     private const int PauseFactor = 4;
 
     private const int MaxPauseMs = 250;
+    private const int MaxWaiting = 4096;
+    private const long MaxWaitMs = 30_000;
 
-    private readonly WaitingHandshakes<Socket> _waiting = new();
-    private readonly DroppedConnections _dropped = new(admission, flood);
+    private readonly List<(Socket Socket, int Host, long AddedAtMs)> _waiting = [];
     private long? _startedAtMs;
     private long _pausedUntilMs;
 
-    public int ConnectionsPerTurn => Math.Max(1, Environment.ProcessorCount / 2);
+    public override int ConnectionsPerTurn => Math.Max(1, Environment.ProcessorCount / 2);
 
-    public bool IsEmpty => _waiting.Count == 0 && _startedAtMs is null;
+    public override bool IsEmpty => _waiting.Count == 0 && _startedAtMs is null;
 
-    public bool NeedsMore => true;
+    public override void Add(Socket socket) => _waiting.Add((socket, FloodBacklog.HostOf(socket), Admission.NowMs));
 
-    public void Add(Socket socket) => _waiting.Add(socket, DroppedConnections.HostOf(socket), admission.NowMs);
-
-    public void Poll()
+    public override void Poll()
     {
-        _dropped.Sweep();
-        while (_waiting.TakeExpired(admission.NowMs, static socket => TcpState.Of(socket).IsClosed) is { } expired)
-            Drop(expired);
+        while (_waiting is [var (oldest, _, addedAtMs), ..])
+        {
+            if (_waiting.Count <= MaxWaiting && Admission.NowMs - addedAtMs < MaxWaitMs && !TcpState.Of(oldest).IsClosed)
+                return;
+            _waiting.RemoveAt(0);
+            Drop(oldest);
+        }
     }
 
-    public Socket? TakeNext()
+    public override Socket? TakeNext()
     {
-        long nowMs = admission.NowMs;
-        if (_startedAtMs is { } startedAtMs && admission.IsShedding)
+        long nowMs = Admission.NowMs;
+        if (_startedAtMs is { } startedAtMs && Admission.IsShedding)
             _pausedUntilMs = nowMs + Math.Min(PauseFactor * (nowMs - startedAtMs), MaxPauseMs);
         _startedAtMs = null;
-        while (nowMs >= _pausedUntilMs && _waiting.TakeNext(_dropped.CountByHost) is { } next)
+        while (nowMs >= _pausedUntilMs && _waiting.Count > 0)
         {
-            if (!TcpState.Of(next).IsClosed)
+            // The requests are unknown, but health checks and workers have fewer connections than a flood. Among equal hosts, the
+            // newest caller is the least likely to leave.
+            Dictionary<int, int> counts = _waiting.CountBy(static each => each.Host).ToDictionary();
+            var next = _waiting.MinBy(each => (counts[each.Host] + Flood.DropsOf(each.Host), -each.AddedAtMs));
+            _waiting.Remove(next);
+            if (!TcpState.Of(next.Socket).IsClosed)
             {
-                _startedAtMs = admission.NowMs;
-                return next;
+                _startedAtMs = Admission.NowMs;
+                return next.Socket;
             }
 
-            Drop(next);
+            Drop(next.Socket);
         }
 
         return null;
     }
 
-    public void Dispose()
-    {
-        while (_waiting.TakeNext() is { } socket)
-            socket.Dispose();
-    }
+    public override void Dispose() => _waiting.ForEach(static each => each.Socket.Dispose());
 
-    private void Drop(Socket socket)
-    {
-        _dropped.Record(socket, TcpState.Of(socket), "TLS handshakes", shareName: "");
-        socket.Dispose();
-    }
+    private void Drop(Socket socket) => Drop(socket, TcpState.Of(socket), "TLS handshakes", shareName: "");
 }

@@ -234,20 +234,20 @@ public sealed unsafe partial class PageStore
         // that the misses overlap.
         foreach (PageNumber page in pages)
         {
-            if (IsCold(page.Value))
+            if (IsCold(page))
                 LocationOf(page.Value);
         }
 
         foreach (PageNumber page in pages)
         {
-            if (IsCold(page.Value))
+            if (IsCold(page))
                 Fetch(page.Value);
         }
     }
 
     /// <summary>Whether the page exists and is not in memory.</summary>
-    private bool IsCold(uint page) =>
-        page < _capacity && (_entry[page] & (PageEntries.Allocated | PageEntries.Resident)) == PageEntries.Allocated;
+    public bool IsCold(PageNumber page) =>
+        page.Value < _capacity && (_entry[page.Value] & (PageEntries.Allocated | PageEntries.Resident)) == PageEntries.Allocated;
 
     private void Fetch(uint page)
     {

@@ -78,9 +78,6 @@ public sealed unsafe partial class PageStore : IDisposable
 
     public bool IsAllocated(PageNumber page) => page.Value < _capacity && (_entry[page.Value] & PageEntries.Allocated) != 0;
 
-    /// <summary>Whether the page exists and can be accessed without I/O.</summary>
-    public bool IsInMemory(PageNumber page) => page.Value < _capacity && (_entry[page.Value] & PageEntries.Resident) != 0;
-
     /// <summary>
     /// Allocates a zeroed page with the lowest free number. Existing handles stay valid. Exceeding <see cref="MaxPages"/>
     /// violates an invariant, so the caller must reject work before that.

@@ -9,7 +9,8 @@ namespace RaftQueue.Jobs;
 /// are found through the existing trees and lists. Any other filter scans all job records in slot order, because an index would
 /// add a cost to every job. A job never changes its slot, so the caller can scan in steps while entries are applied in between.
 /// </summary>
-internal sealed class JobFinder(ShardState state, StateChanges states, ViewWriter views) : JobStorePart(state)
+internal sealed class JobFinder(ShardState state, StateChanges states, ViewWriter views, ReadAhead readAhead)
+    : JobStorePart(state)
 {
     private const int SlotsPerStep = 16_384;
 
@@ -146,8 +147,9 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         bool hasText = search.Filter.HasText;
         long textWorkBefore = TextWork;
         long last = Math.Min(from + (hasText ? SlotsPerTextStep : SlotsPerStep), _jobs.HighWater);
-        for (long slot = from; (slot = _jobs.Next(slot, last)) != 0; )
+        for (long slot; (slot = _jobs.Next(from, last)) != 0; from = slot)
         {
+            readAhead.Search(from, slot, search.Filter, queue);
             Examine(ref search, queue, slot);
             if (hasText ? IsTextStepOver(textWorkBefore) : slot % PagesPerStep == 0 && IsSlow(search))
                 return JobLocations.PositionOf(slot);

@@ -84,7 +84,7 @@ public sealed partial class JobStore : IDisposable
         _queueCommands = new QueueCommands(_state, _states, _limits, _lifecycle, _bulk, _views);
         _recurring = new RecurringJobs(_state, _enqueues);
         _limitCommands = new LimitCommands(_state);
-        _finder = new JobFinder(_state, _states, _views);
+        _finder = new JobFinder(_state, _states, _views, _readAhead);
         _canRemoveQueue = CanRemoveQueue;
     }
 

@@ -13,6 +13,7 @@ namespace RaftQueue.Jobs;
 internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
 {
     private const int MaxTokens = 1_024; // The maximum number of lease tokens per entry whose jobs are prefetched.
+    private const int MaxSearchDistance = 64;
 
     private readonly TreeEntry[] _upcoming = new TreeEntry[PageStore.MaxPrefetchedPages];
     private readonly List<PageNumber> _batch = []; // The pages to prefetch next.
@@ -75,24 +76,15 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Adds the page that holds a job's record to the prefetch batch. Locating that page requires an index page. If the index
-    /// page is not in memory, it is added instead, unless <c>mayBlock</c> allows reading it immediately.
+    /// Adds the page that holds a job's record to the prefetch batch. Locating that page requires index pages. Those that
+    /// are not in memory are added instead, unless <c>mayBlock</c> allows reading them immediately.
     /// </summary>
     private void AddRecord(long slot, bool mayBlock)
     {
-        PageNumber page;
-        if (mayBlock)
-        {
-            page = _jobs.PageOf(slot);
-        }
-        else if (!_jobs.TryPageOf(slot, out page))
-        {
+        if (!mayBlock && _jobs.AddColdLocationPages(slot, _batch))
             _hasSlotMappings = true;
-            if (_batch.Contains(page))
-                return; // The page is already in the batch, because one page holds the locations of hundreds of jobs.
-        }
-
-        _batch.Add(page);
+        else
+            _batch.Add(_jobs.PageOf(slot));
     }
 
     /// <summary>Prefetches the records of the first <paramref name="count"/> items in <see cref="_upcoming"/>.</summary>
@@ -132,7 +124,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
 
     /// <summary>
     /// Adds to the prefetch batch the pages that a reschedule command touches: for each job, the page for its new due time in the
-    /// queue's tree of scheduled jobs, and the pages of its stored data (blobs), which is moved to other pages.
+    /// queue's tree of scheduled jobs, and the pages from which and to which its stored data (blobs) is moved.
     /// </summary>
     private void AddDueTimes(ReadOnlySpan<byte> body, ref int remaining)
     {
@@ -152,7 +144,22 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
             long runAt = _entry.DueTime(item.DelayMs, item.RunAtMs);
             AddBlobs(job, payload: _state.Settings.HorizonMs > 0);
             _batch.Add(_queues.At(job.Queue).Scheduled.Entries.PageOf(runAt));
+            AddOpenPages(job, runAt);
         }
+    }
+
+    /// <summary>Adds the pages to which a leased job moves when it is rescheduled.</summary>
+    private void AddOpenPages(JobRecord job, long runAt)
+    {
+        int district = _state.DistrictOf(runAt);
+        (job.State, job.RunAt, job.Time, job.Attempt, job.Previous, job.Next) = (JobState.Scheduled, runAt, 0L, 0, 0L, 0L);
+        job.Runs++;
+        _batch.Add(_jobs.Blobs.OpenPageOf(district, PackedRecord.LengthOf(job)));
+        _batch.Add(_jobs.Blobs.OpenPageOf(district, job.Payload.Length));
+        _batch.Add(_jobs.Blobs.OpenPageOf(district, job.Rare.Length));
+        // The run data is not in memory yet. It loses a few bytes, so it usually gets this size class or the previous one.
+        _batch.Add(_jobs.Blobs.OpenPageOf(district, job.Run.Length));
+        _batch.Add(_jobs.Blobs.OpenPageOf(district, job.Run.Length - sizeof(long)));
     }
 
     /// <summary>
@@ -181,6 +188,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         int depth = Math.Min(_pages.PrefetchDepth, maxJobs);
         if (depth < 2)
             return 0;
+        tree.Entries.PrefetchFirst();
         int count = tree.Entries.CopyThrough(until, _upcoming.AsSpan(0, depth));
         FetchRecords(count);
         return count;
@@ -273,6 +281,29 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
 
         FetchBatch();
         _selectedAhead = count - 1;
+    }
+
+    /// <summary>
+    /// Follows a search in slot order from one job to the next. Prefetches the records that come within a fixed distance, and the
+    /// blobs that come within half of it. The reads therefore overlap, but a step of the search makes no more of them.
+    /// </summary>
+    public void Search(long previousSlot, long slot, in JobFilter filter, QueueState? queue)
+    {
+        int distance = Math.Min(_pages.PrefetchDepth, MaxSearchDistance);
+        if (distance < 2)
+            return;
+        (long from, long to) = (JobLocations.PositionOf(previousSlot), JobLocations.PositionOf(slot));
+        for (long later = Math.Max(to, from + distance); (later = _jobs.Next(later, to + distance)) != 0; )
+            _batch.Add(_jobs.PageOf(later));
+        distance = filter.NeedsContent ? distance / 2 : 0;
+        for (long later = Math.Max(to, from + distance); (later = _jobs.Next(later, to + distance)) != 0; )
+        {
+            JobRecord job = _jobs.Load(later);
+            if ((queue is null || queue.Page.Value == job.Queue) && filter.Matches(job))
+                AddBlobs(job, payload: !filter.PayloadContains.IsEmpty);
+        }
+
+        FetchBatch();
     }
 
     private static bool IsForJob(in TreeEntry timer) =>

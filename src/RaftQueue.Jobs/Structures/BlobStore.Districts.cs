@@ -67,6 +67,18 @@ public sealed partial class BlobStore
         return new RecordHandle(page, layout.OffsetOf(blob.Cell), blob.Length);
     }
 
+    /// <summary>
+    /// Returns the page in which a district would store its next blob of this length, or the default value if that is not known
+    /// or the page does not exist yet. Intended for <see cref="PageStore.Prefetch"/>.
+    /// </summary>
+    public PageNumber OpenPageOf(int district, int length)
+    {
+        (int index, int within) = Math.DivRem(district - 1, DistrictsPerPage);
+        if (district == 0 || length is <= 0 or > BlobClasses.MaxCell || _districts.Get((uint)index) is not (> 0 and var lists))
+            return default;
+        return new PageNumber(FreeListHead(ListAt(lists, within, BlobClasses.Of(length))));
+    }
+
     private static uint TagOf(int district, int sizeClass) => (uint)(district << ClassBits) | (uint)sizeClass;
 
     private static int DistrictOfTag(uint tag) => (int)(tag >> ClassBits);

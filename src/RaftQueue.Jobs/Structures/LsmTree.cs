@@ -136,6 +136,13 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     /// </summary>
     public PageNumber MergedPageOf(long major) => _merged.PageOf(major);
 
+    /// <summary>Prefetches the leaves with the smallest entries, for a caller that removes those in order.</summary>
+    public void PrefetchFirst()
+    {
+        _recent.PrefetchFrom(default);
+        _merged.PrefetchFrom(default);
+    }
+
     private TreeEntry MergeCursor
     {
         get => new(_header.GetInt64(CursorField), _header.GetInt64(CursorField + sizeof(long)), TreeEntry.MaxValue);
@@ -154,6 +161,7 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     {
         if (!_recent.TryNext(MergeCursor, out TreeEntry next) && !_recent.TryFirst(out next))
             return;
+        _merged.PrefetchFrom(next);
         if (!_merged.TryEndOfLeaf(next, out TreeEntry end))
             end = new TreeEntry(TreeEntry.MaxMajor, TreeEntry.MaxMinor, TreeEntry.MaxValue);
         Span<TreeEntry> moving = stackalloc TreeEntry[MaxMoved];

@@ -304,13 +304,6 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     }
 
     /// <summary>
-    /// Returns the leaf in which an entry with this major key belongs, or the default value if the tree is empty. Reads only the
-    /// leaf's ancestors.
-    /// </summary>
-    public PageNumber PageOf(long major) =>
-        new(Find(TreeKey.From(new TreeEntry(Math.Min(major, TreeEntry.MaxMajor), TreeEntry.MaxMinor, TreeEntry.MaxValue))));
-
-    /// <summary>
     /// Finds the exclusive upper bound of the leaf in which <paramref name="entry"/> belongs, without reading that leaf. The
     /// entry need not exist. Returns false for the last leaf.
     /// </summary>

@@ -11,10 +11,14 @@ public sealed class CheckpointReader : IDisposable
     /// <summary>The maximum number of corrupt pages that the reader tracks.</summary>
     public const int MaxCorruptPages = 256;
 
+    private const int ReadAheadPages = 128;
+
     private readonly CheckpointFile _file;
     private readonly TableNode _table;
     private readonly Lock _reading = new();
     private readonly List<PageName> _corruptPages = [];
+    private long _lastRequestedPage = -1;
+    private long _nextPageToPrefetch;
     private volatile bool _revoked;
     private bool _disposed;
 
@@ -83,8 +87,7 @@ public sealed class CheckpointReader : IDisposable
         Invariant.That(!_disposed && name.Level == 0, "only pages are repaired, and only through a reader that is not disposed");
         lock (_reading)
         {
-            TableNode? leaf = NodeAt(1, name.Number / TableNode.FanOut);
-            TableEntry entry = leaf?[(int)(name.Number % TableNode.FanOut)] ?? default;
+            TableEntry entry = EntryOf(name.Number);
             bool matches = !entry.IsEmpty && content.Length == PageStore.PageSize && PageRun.Matches(entry, content);
             if (_revoked || !matches)
                 return false;
@@ -126,6 +129,7 @@ public sealed class CheckpointReader : IDisposable
 
     private int ReadAll(ReadOnlySpan<PageName> names, Span<bool> found, Span<byte> contents)
     {
+        Prefetch(names);
         int written = 0;
         for (int i = 0; i < names.Length; )
         {
@@ -145,6 +149,32 @@ public sealed class CheckpointReader : IDisposable
 
         return written;
     }
+
+    /// <summary>
+    /// Starts reading the named pages together. A request that continues the previous one and skips few pages belongs to a backup
+    /// or a whole transfer, so the disk also works on the following pages while this response is sent.
+    /// </summary>
+    private void Prefetch(ReadOnlySpan<PageName> names)
+    {
+        if (names is not [{ Level: 0, Number: var first }, .., { Level: 0, Number: var last }])
+            return;
+        using var prefetcher = new RunPrefetcher(_file.Disk);
+        if (first == _lastRequestedPage + 1 && last > first && last - first < 2 * names.Length)
+        {
+            for (; _nextPageToPrefetch <= (long)last + ReadAheadPages; _nextPageToPrefetch++)
+                prefetcher.Add(EntryOf((uint)_nextPageToPrefetch));
+        }
+        else
+        {
+            foreach (PageName name in names)
+                prefetcher.Add(name.Level == 0 ? EntryOf(name.Number) : default);
+            _nextPageToPrefetch = last + 1L;
+        }
+
+        _lastRequestedPage = last;
+    }
+
+    private TableEntry EntryOf(uint page) => NodeAt(1, page / TableNode.FanOut)?[(int)(page % TableNode.FanOut)] ?? default;
 
     /// <summary>Revokes the reader because its slots are about to be reused. Waits for a read in progress.</summary>
     internal void Revoke()

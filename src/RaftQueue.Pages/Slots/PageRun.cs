@@ -65,6 +65,12 @@ internal static class PageRun
     /// </summary>
     public static IEnumerable<(int Good, int? Corrupt)> ReadAll(IDiskFile file, TableNode leaf, byte[] buffer)
     {
+        using (var prefetcher = new RunPrefetcher(file))
+        {
+            for (int index = 0; index < TableNode.FanOut; index++)
+                prefetcher.Add(leaf[index]);
+        }
+
         for (int index = leaf.NextUsed(0); index < TableNode.FanOut; index = leaf.NextUsed(index))
         {
             int count = Length(leaf, index, MaxPagesPerRead);

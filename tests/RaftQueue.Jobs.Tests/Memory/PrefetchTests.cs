@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
@@ -63,8 +64,8 @@ public sealed class PrefetchTests : IDisposable
             )
         );
         AssertPrefetched(minPages: Many / 2);
-        // The upper bound allows for the pages that map job slots to their records.
-        Assert.InRange(_shard.Replica.Pages.Counters.Prefetches, Many / 2, Many + (Jobs / 500));
+        // The upper bound allows for the pages that map job slots to their records, and for 32 leaves of due times.
+        Assert.InRange(_shard.Replica.Pages.Counters.Prefetches, Many / 2, Many + (Jobs / 500) + 32);
     }
 
     [Fact]
@@ -135,6 +136,46 @@ public sealed class PrefetchTests : IDisposable
         Assert.Equal(Jobs - Many + 1, Count(JobState.Scheduled));
     }
 
+    /// <summary>A large state also has districts, and buffers the changes of its due times and locations in small trees.</summary>
+    [Fact]
+    public void ReschedulingInALargeStateRarelyWaitsForASinglePage()
+    {
+        var settings = new ReplicatedSettings { PagesPerDistrict = 8, LargeStatePages = 1 };
+        _shard.Run(CommandType.Settings, Bodies.Settings(settings));
+        for (int i = 0; i < 2 * Jobs / Many; i++)
+            RescheduleMany();
+        EvictAllPages();
+        RescheduleMany();
+        AssertPrefetched(minPages: Many);
+
+        void RescheduleMany()
+        {
+            Command[] commands =
+            [
+                .. _shard
+                    .Lease("q", Many, leaseMs: 60_000, pullAheadMs: 60L * 24 * Hour)
+                    .Select(token => Bodies.Reschedule([token], delayMs: Hour + (_random.NextBelow(30 * 24) * Hour)))
+                    .Select((body, i) => new Command(CommandType.Reschedule, new Incarnation(7), (ulong)i + 1, body)),
+            ];
+            _shard.RunTogether(commands);
+        }
+    }
+
+    [Fact]
+    public void JobsThatASearchExaminesArePrefetched()
+    {
+        for (int i = 0; i < 3; i++) // too many for a search through the indexes
+            _shard.Enqueue("q", [.. Enumerable.Repeat(new PlainJob { Payload = "\"a needle\"" }, 1_000)]);
+        EvictAllPages();
+        JobFilter filter = new ModelFilter { PayloadContains = "needle" }.Encoded();
+        using var found = new PooledBuffer();
+        long next = 0;
+        do next = _shard.Store.FindJobs(filter, default, new ListedJob(long.MaxValue, ulong.MaxValue, 0), next, found);
+        while (next != 0);
+        Assert.Equal(3_000, MemoryMarshal.Cast<byte, ListedJob>(found.WrittenSpan).Length);
+        AssertPrefetched(minPages: Jobs / 12, minInFlight: 2);
+    }
+
     [Fact]
     public void JobsThatBecomeDueArePrefetched()
     {
@@ -190,7 +231,7 @@ public sealed class PrefetchTests : IDisposable
     /// Asserts that at least the given number of pages were prefetched before being read, that many prefetches were in flight
     /// concurrently, and that few pages were read without a prefetch.
     /// </summary>
-    private void AssertPrefetched(int minPages)
+    private void AssertPrefetched(int minPages, int minInFlight = 10)
     {
         var pending = new HashSet<long>();
         int prefetched = 0;
@@ -217,7 +258,10 @@ public sealed class PrefetchTests : IDisposable
             prefetched >= minPages,
             $"only {prefetched} of {prefetched + unprefetched} pages were prefetched before they were read"
         );
-        Assert.True(inFlight >= 10 * prefetched, $"only {inFlight / prefetched} other prefetches were in flight on average");
+        Assert.True(
+            inFlight >= minInFlight * prefetched,
+            $"only {inFlight / prefetched} other prefetches were in flight on average"
+        );
         Assert.True(
             unprefetched <= 22 + (prefetched / 5),
             $"{unprefetched} pages were read without a prefetch, compared with {prefetched} prefetched"

@@ -43,7 +43,7 @@ public sealed class JobLocationsTests
                 Assert.Equal(model.TryGetValue(queried, out BlobRef expected), locations.TryGet(queried, out BlobRef found));
                 if (expected != default)
                     Assert.Equal(expected, found);
-                Assert.True(locations.IsInMemory(queried, out _));
+                Assert.False(locations.AddColdPages(queried, []));
                 Assert.Equal(model.Count, locations.Count);
             }
 

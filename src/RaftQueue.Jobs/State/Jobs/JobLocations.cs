@@ -25,6 +25,7 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
     private const int RecentShare = 32;
     private const int MinRecent = 64;
     private const int MaxFlushedEntries = 128;
+    private const int MaxPrefetchedPages = 32;
     private const int MinCacheSize = 64;
     private const int MaxCacheSize = 16_384;
 
@@ -97,16 +98,21 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
         return true;
     }
 
-    /// <summary>
-    /// Returns whether the slot can be resolved without I/O. If not, <paramref name="page"/> is the page that must be read.
-    /// </summary>
-    public bool IsInMemory(long slot, out PageNumber page)
+    /// <summary>Adds the pages that must be read to resolve a slot, and returns whether there are any.</summary>
+    public bool AddColdPages(long slot, List<PageNumber> into)
     {
-        page = default;
         if (CacheEntryFor(slot).Slot == slot)
-            return true;
-        page = _slots.PageOf(PositionOf(slot));
-        return !_header.Pages.IsAllocated(page) || _header.Pages.IsInMemory(page) || TryFindRecent(slot, out _);
+            return false;
+        PageNumber recent = _recent.PageOf(PositionOf(slot));
+        PageNumber table = _slots.PageOf(PositionOf(slot));
+        bool needsRecent = _header.Pages.IsCold(recent);
+        bool needsTable = _header.Pages.IsCold(table) && (needsRecent || !TryFindRecent(slot, out _));
+        // Consecutive slots often share these pages, because each holds the locations of hundreds of jobs.
+        if (needsRecent && !into.Contains(recent))
+            into.Add(recent);
+        if (needsTable && !into.Contains(table))
+            into.Add(table);
+        return needsRecent || needsTable;
     }
 
     /// <summary>Updates the location of a job's record.</summary>
@@ -166,6 +172,8 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
         var after = new TreeEntry(_header.GetInt64(NextField), TreeEntry.MaxMinor, TreeEntry.MaxValue);
         if (!_recent.TryNext(after, out TreeEntry next) && !_recent.TryFirst(out next))
             return;
+        if (_header.Pages.IsCold(_slots.PageOf(next.Major)))
+            PrefetchFrom(next.Major);
         Span<TreeEntry> moving = stackalloc TreeEntry[MaxFlushedEntries];
         moving = moving[.._recent.TakeRun(next, new TreeEntry(_slots.EndOfPage(next.Major), 0, 0), moving)];
         foreach (ref readonly TreeEntry entry in moving)
@@ -173,6 +181,14 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
         _header.SetInt64(NextField, moving[^1].Major);
         if (_cache.Length < MaxCacheSize && _slots.Count > _cache.Length * 64L)
             _cache = new CacheEntry[_cache.Length * 4];
+    }
+
+    private void PrefetchFrom(long position)
+    {
+        Span<PageNumber> next = stackalloc PageNumber[Math.Min(_header.Pages.PrefetchDepth, MaxPrefetchedPages)];
+        for (int i = 0; i < next.Length; i++, position = _slots.EndOfPage(position))
+            next[i] = _slots.PageOf(position);
+        _header.Pages.Prefetch(next);
     }
 
     /// <summary>A cached lookup.</summary>

@@ -161,17 +161,8 @@ internal sealed class JobTable : IDisposable
     public PageNumber PageOf(long slot) =>
         _locations.TryGet(slot, out BlobRef location) ? new PageNumber(location.Page) : default;
 
-    /// <summary>
-    /// Like <see cref="PageOf"/>, but without I/O. Returns false if a page must be read first, and sets <paramref name="page"/>
-    /// to that page.
-    /// </summary>
-    public bool TryPageOf(long slot, out PageNumber page)
-    {
-        if (!_locations.IsInMemory(slot, out page))
-            return false;
-        page = PageOf(slot);
-        return true;
-    }
+    /// <summary>Adds the pages that <see cref="PageOf"/> would have to read, and returns whether there are any.</summary>
+    public bool AddColdLocationPages(long slot, List<PageNumber> into) => _locations.AddColdPages(slot, into);
 
     /// <inheritdoc cref="JobLocations.HighWater"/>
     public long HighWater => _locations.HighWater;

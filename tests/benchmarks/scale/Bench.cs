@@ -55,6 +55,10 @@ internal sealed class Bench(string program, Cluster cluster)
         return Result(process);
     }
 
+    /// <summary>Leases and reschedules a number of jobs as fast as possible.</summary>
+    public JsonElement RescheduleJobs(string queue, long jobs) =>
+        Run("reschedule", queue, "--jobs", Text(jobs), "--batch", Text(Batch), "--connections", "16");
+
     /// <summary>Starts the rescheduling load in the background.</summary>
     public Process StartRescheduling(string queue, long seconds, long? rate) =>
         Start(

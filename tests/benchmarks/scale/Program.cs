@@ -18,6 +18,14 @@ try
     {
         SearchRun.Run(options, verdict);
     }
+    else if (options.RecoveryOnly)
+    {
+        RecoveryRun.Run(options, verdict);
+    }
+    else if (options.Earlier is { } earlier)
+    {
+        await new DiskComparison(options, earlier).RunAsync(verdict);
+    }
     else
     {
         if (options.FewJobs < options.Jobs)
@@ -26,7 +34,7 @@ try
         ScaleRun.Many(options, verdict);
     }
 }
-catch (IOException exception)
+catch (Exception exception) when (exception is IOException or HttpRequestException)
 {
     verdict.Check(exception.Message, false);
 }

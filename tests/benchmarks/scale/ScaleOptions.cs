@@ -10,7 +10,7 @@ internal sealed class ScaleOptions(ParseResult result)
     public string Directory => result.GetRequiredValue<DirectoryInfo>("directory").FullName;
 
     /// <summary>Gets the number of scheduled jobs in the large cluster.</summary>
-    public long Jobs => result.GetValue<long?>("--jobs") ?? 1_000_000;
+    public long Jobs => result.GetValue<long?>("--jobs") ?? (Earlier is null ? 1_000_000 : 3_000_000);
 
     /// <summary>Gets the number of scheduled jobs in the small baseline cluster.</summary>
     public long FewJobs => Math.Min(Jobs, result.GetValue<long?>("--few") ?? 100_000);
@@ -21,7 +21,25 @@ internal sealed class ScaleOptions(ParseResult result)
     /// <summary>Gets whether only the latency of enqueues during a search is measured.</summary>
     public bool SearchOnly => result.GetValue<bool>("--search");
 
-    public long BudgetMiB => result.GetValue<long?>("--budget") ?? (PurgeOnly ? 16 : 1024);
+    /// <summary>Gets whether only a restart and a replacement under load are measured.</summary>
+    public bool RecoveryOnly => result.GetValue<bool>("--recovery");
+
+    /// <summary>Gets the executable of an earlier build, if only a <see cref="DiskComparison"/> runs.</summary>
+    public string? Earlier => result.GetValue<FileInfo?>("--earlier")?.FullName;
+
+    /// <summary>Gets each node's budget. A comparison has as much for each job as 20 million jobs have by default.</summary>
+    public long BudgetMiB =>
+        result.GetValue<long?>("--budget")
+        ?? (
+            PurgeOnly ? 16
+            : Earlier is null ? 1024
+            : Jobs * 1024 / 20_000_000
+        );
+
+    public long? MemoryLimitMiB => result.GetValue<long?>("--memory-limit");
+
+    /// <summary>Gets the reads per second of each node's emulated network disk, or null for the machine's own disk.</summary>
+    public long? Iops => result.GetValue<long?>("--iops");
 
     /// <summary>Gets the target rate, in jobs per second, at which the benchmark leases and reschedules jobs.</summary>
     public long Rate => result.GetValue<long?>("--rate") ?? 10_000;
@@ -40,8 +58,11 @@ internal sealed class ScaleOptions(ParseResult result)
         [
             new Argument<FileInfo>("raftqueue"),
             new Argument<DirectoryInfo>("directory"),
-            .. "--jobs --few --budget --rate --seconds --same-second".Split(' ').Select(name => new Option<long?>(name)),
+            .. "--jobs --few --budget --rate --seconds --same-second --memory-limit --iops"
+                .Split(' ')
+                .Select(name => new Option<long?>(name)),
             new Option<int?>("--port"),
-            .. "--samples --purge --search".Split(' ').Select(name => new Option<bool>(name)),
+            new Option<FileInfo?>("--earlier"),
+            .. "--samples --purge --search --recovery".Split(' ').Select(name => new Option<bool>(name)),
         ];
 }

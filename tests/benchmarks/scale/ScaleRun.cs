@@ -71,12 +71,10 @@ internal sealed class ScaleRun
 
     public static Cluster Start(ScaleOptions options, string name)
     {
-        var cluster = new Cluster(
-            options.Program,
-            Path.Combine(options.Directory, name),
-            options.Port,
-            $"\"MemoryBudgetMiB\": {options.BudgetMiB}, "
-        );
+        string directory = Directory.CreateDirectory(Path.Combine(options.Directory, name)).FullName;
+        var cluster = new Cluster([
+            .. Enumerable.Range(1, 3).Select(id => new ScaleNode(options, options.Program, directory, id, 3)),
+        ]);
         Console.WriteLine(
             $"three processes, budget {options.BudgetMiB} MiB, ready after {cluster.Start().TotalMilliseconds:0} ms"
         );

@@ -14,8 +14,19 @@ public sealed partial class OrderedTree
     /// Returns the leaf in which an entry with this major key belongs, or the default value if the tree is empty. Reads only the
     /// leaf's ancestors.
     /// </summary>
-    public PageNumber PageOf(long major) =>
-        new(Find(TreeKey.From(new TreeEntry(Math.Min(major, TreeEntry.MaxMajor), TreeEntry.MaxMinor, TreeEntry.MaxValue))));
+    public PageNumber PageOf(long major) => new(Find(TreeKey.From(LastOf(major))));
+
+    /// <summary>
+    /// Like <see cref="PageOf"/>, for a small tree whose leaves are all needed soon. While that evicts nothing, as after a
+    /// restart, a cold leaf is prefetched with its successors.
+    /// </summary>
+    public PageNumber WarmUpPageOf(long major)
+    {
+        PageNumber page = PageOf(major);
+        if (Pages.HasUnusedMemory && Pages.IsCold(page))
+            PrefetchFrom(LastOf(major));
+        return page;
+    }
 
     /// <summary>
     /// Prefetches the leaf in which <paramref name="entry"/> belongs and the following ones, for a caller that proceeds in
@@ -45,4 +56,7 @@ public sealed partial class OrderedTree
 
         Pages.Prefetch(leaves);
     }
+
+    private static TreeEntry LastOf(long major) =>
+        new(Math.Min(major, TreeEntry.MaxMajor), TreeEntry.MaxMinor, TreeEntry.MaxValue);
 }

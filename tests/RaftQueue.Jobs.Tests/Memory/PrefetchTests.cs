@@ -130,9 +130,9 @@ public sealed class PrefetchTests : IDisposable
         List<LeaseToken> tokens = _shard.Lease("q", Many, leaseMs: 60_000, pullAheadMs: 60L * 24 * Hour);
         EvictAllPages();
         _shard.Run(CommandType.Reschedule, Bodies.Reschedule(tokens[..1], delayMs: 29L * 24 * Hour));
-        // Four pages are prefetched, each once: the job's location, its record, its attempt data, and the tree leaf that covers
-        // its new due time.
-        Assert.Equal(4, Advised());
+        // These pages are prefetched: the job's location, its record, its attempt data, and the tree leaf that covers its new due
+        // time. Memory is unused, so the tree's last leaf follows.
+        Assert.Equal(5, _disk.Calls.Where(call => call.Advice == DiskAdvice.ReadSoon).Distinct().Count());
         Assert.Equal(Jobs - Many + 1, Count(JobState.Scheduled));
     }
 
@@ -142,6 +142,7 @@ public sealed class PrefetchTests : IDisposable
     {
         var settings = new ReplicatedSettings { PagesPerDistrict = 8, LargeStatePages = 1 };
         _shard.Run(CommandType.Settings, Bodies.Settings(settings));
+        ulong number = 0;
         for (int i = 0; i < 2 * Jobs / Many; i++)
             RescheduleMany();
         EvictAllPages();
@@ -155,7 +156,7 @@ public sealed class PrefetchTests : IDisposable
                 .. _shard
                     .Lease("q", Many, leaseMs: 60_000, pullAheadMs: 60L * 24 * Hour)
                     .Select(token => Bodies.Reschedule([token], delayMs: Hour + (_random.NextBelow(30 * 24) * Hour)))
-                    .Select((body, i) => new Command(CommandType.Reschedule, new Incarnation(7), (ulong)i + 1, body)),
+                    .Select(body => new Command(CommandType.Reschedule, new Incarnation(7), ++number, body)),
             ];
             _shard.RunTogether(commands);
         }

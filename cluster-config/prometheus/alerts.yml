@@ -118,6 +118,15 @@ groups:
           summary: Node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} is overloaded and rejects requests.
           runbook: docs/operations/runbooks.md#24-a-node-is-overloaded
 
+      - alert: RaftQueueOtherCluster
+        expr: raftqueue_other_cluster_nodes > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} has peers in another cluster.
+          runbook: docs/operations/runbooks.md#25-a-node-belongs-to-another-cluster
+
       - alert: RaftQueueStateInDoubt
         expr: max without (shard) (raftqueue_shard_in_doubt) == 1
         for: 1m

@@ -43,6 +43,11 @@ public sealed record RaftOptions
     /// <summary>The maximum number of reads that wait for a heartbeat round. Further reads are rejected immediately.</summary>
     public int MaxPendingReads { get; init; } = 65_536;
 
+    /// <summary>
+    /// The <see cref="MemberInfo.FoundingId"/> that this node assigns as the leader if no member has one yet, or 0 to assign none.
+    /// </summary>
+    public ulong NewFoundingId { get; init; }
+
     internal void Check()
     {
         Invariant.That(Self.Value > 0 && !SelfIncarnation.IsNone, "a node has an id and an incarnation");

@@ -58,6 +58,7 @@ internal sealed class FaktoryException(string message) : Exception(message)
             NotAppliedReason.TooLarge => "the command is too large; push fewer jobs at a time",
             NotAppliedReason.DiskFull => "the leader's disk is full; nothing was applied",
             NotAppliedReason.Removed => "this node was removed from the cluster; retry the command on another node",
+            NotAppliedReason.Stray => "this node belongs to another cluster than its peers; retry the command on another node",
             NotAppliedReason.CannotRespond or NotAppliedReason.Stalled =>
                 "this node has no state yet, or its disk is full or stalled; retry the command on another node",
             _ => "the cluster is overloaded; retry the command",

@@ -83,6 +83,7 @@ internal sealed record NodeParts(
         shared.Network = peers.Network;
         shared.Process = environment.Random.NextUInt64();
         replica.Bootstrap = new BootstrapRounds(shared, directory.Files, directory.Shards);
+        replica.Identity = new ClusterIdentity(shared, checkpoints, directory.Files);
         replica.Hashes = new StateHashWatch(shared, directory.Files);
         foreach (ShardApply shard in applies)
             ReportCheckpoints(directory.Files[shard.Shard], shard, replica.Hashes);
@@ -166,6 +167,7 @@ internal sealed record NodeParts(
     private static RaftNode NewRaft(NodeShared shared, ShardId shard, RaftStart start, IRandomSource random)
     {
         NodeOptions options = shared.Options;
+        ulong seed = random.NextUInt64();
         var raftOptions = new RaftOptions
         {
             Self = shared.Self,
@@ -174,13 +176,14 @@ internal sealed record NodeParts(
             ElectionTimeoutMs = options.ElectionTimeoutMs,
             MaxUncommittedBytes = options.MaxUncommittedBytes,
             HeartbeatMs = options.HeartbeatMs,
+            NewFoundingId = shard.Value == 0 ? seed : 0,
         };
         raftOptions = raftOptions with { CommitNoticeMs = Math.Min(raftOptions.CommitNoticeMs, options.HeartbeatMs - 1) };
         return new RaftNode(
             raftOptions,
             start,
             shared.Wal.Log(shard),
-            new SplitMix64(random.NextUInt64()),
+            new SplitMix64(seed),
             shared.Clock.MonotonicMicroseconds / 1000
         );
     }

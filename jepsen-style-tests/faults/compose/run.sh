@@ -14,7 +14,7 @@ guide="$root/docs/operations/docker-compose.md"
 output="$scratch/output"
 blocks_run=0
 
-clean_up() { COMPOSE_FILE="$root/docker-compose.cluster.yml" remove_containers; }
+clean_up() { COMPOSE_FILE="$root/docker-compose.cluster.yml:$root/cluster-config/compose/rescue.yml" remove_containers; }
 
 on_failure() { { tail -20 "$output" && docker compose --profile five logs --tail=5; } 2>&1 | sed 's/^/        /'; }
 
@@ -107,6 +107,22 @@ log_rotation_applies() {
     output_is '.[0].HostConfig.LogConfig.Config["max-size"]' '"10m"'
 }
 
+found_second_cluster() { # node 3 confirms the jobs while its peers are frozen
+  jq '.RaftQueue.Members |= [.[2]]' cluster-config/compose/node.json >alone.json
+  echo 'services: { node3: { volumes: ["./alone.json:/etc/raftqueue/node.json:ro"] } }' >alone.yml
+  { docker compose rm --stop --force node3 && docker volume rm "${COMPOSE_PROJECT_NAME}_node3" &&
+    docker compose kill -s STOP node1 node2 &&
+    docker compose -f docker-compose.cluster.yml -f alone.yml up -d --wait node3; } >"$output" 2>&1 &&
+    at 3 enqueue mail 1 && at 3 enqueue mail 2 --delay 30d && docker compose kill -s CONT node1 node2 >"$output" 2>&1
+}
+
+is_stray() {
+  curl -s "$(url 3)/healthz/ready" >"$output" && printed 'reports stray' &&
+    curl -s "$(url 3)/v1/queues/mail/jobs" -H 'Content-Type: application/json' -d '{}' >"$output" && printed 'another cluster'
+}
+
+reports_other_cluster() { at 1 cluster && printed 'warning: Node 3 belongs to another cluster'; }
+
 containers() { docker ps -q --no-trunc -f "name=$COMPOSE_PROJECT_NAME-node[123]-1" | sort; }
 
 publish "$publish"
@@ -154,6 +170,20 @@ check "the reconnected node reports all 102 jobs" has_jobs ready 102 2
 follow "replace a lost volume"
 check "the node is a voter again" await 60 has_voters '[1,2,3]'
 check "it reports all 102 jobs" has_jobs ready 102 3
+
+check "node 3 founds a second cluster, which confirms two jobs" found_second_cluster
+check "it stops confirming jobs once its peers reach it" await 60 is_stray
+step "its member list is corrected" "docker compose up -d node3"
+check "it still confirms no job" await 60 is_stray
+check "the other nodes report it" await 60 reports_other_cluster
+follow "save the jobs of a stray node"
+check "the node is a voter again" await 60 has_voters '[1,2,3]'
+check "it reports all 102 jobs" has_jobs ready 102 3
+check "a worker runs the stray node's ready job" at 9 work mail --once -- cat
+follow "list the saved jobs"
+check "that job succeeded" has_jobs succeeded 1 9
+check "the delayed job is kept" has_jobs scheduled 1 9
+follow "delete the saved jobs"
 
 before="$(containers)"
 follow "grow to five nodes"

@@ -107,6 +107,7 @@ internal sealed class RollingUpgrade : IDisposable
         await _token.RevokeAsync();
         await StepAsync("the nodes agree after the revocation", leader: 3);
         await _orders.FinishAsync(_checks);
+        ExpectOneCluster();
         _checks.That(
             "the restarts cause no downtime",
             Outages.CheckMedian(_interruptions) is null && _interruptions.Max() <= Outages.MaxSeconds,
@@ -130,6 +131,21 @@ internal sealed class RollingUpgrade : IDisposable
     }
 
     private static string Log(ClusterNode node) => File.ReadAllText(node.LogFile);
+
+    private void ExpectOneCluster()
+    {
+        string?[] ids =
+        [
+            .. _nodes
+                .SelectMany(node => Directory.GetFiles($"{node.DataDirectory}/shard-0", "founded-*"))
+                .Select(Path.GetFileName),
+        ];
+        _checks.That("all nodes have one founding id", ids.Length == 3 && ids.Distinct().Count() == 1, string.Join(' ', ids));
+        _checks.That(
+            "no node reported another cluster",
+            !_nodes.Any(node => Log(node).Contains("another cluster", StringComparison.Ordinal))
+        );
+    }
 
     private RaftQueueClient Client(int id) => _clients[id - 1];
 

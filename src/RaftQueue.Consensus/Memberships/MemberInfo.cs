@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus;
@@ -15,5 +16,18 @@ public sealed record MemberInfo(NodeId Id, Incarnation Incarnation, string PeerA
     /// </summary>
     public bool PromoteWhenCaughtUp { get; init; }
 
+    /// <summary>
+    /// The random id that distinguishes the member's cluster from others with the same name, or 0 if none is assigned yet. It is
+    /// the start of the member's extension, because a leader of release 1.1 preserves those, but not the membership's own.
+    /// </summary>
+    public ulong FoundingId => Unknown.Bytes.Length < sizeof(ulong) ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(Unknown.Bytes);
+
     internal UnknownFields Unknown { get; init; } = UnknownFields.None;
+
+    internal MemberInfo WithFoundingId(ulong id)
+    {
+        byte[] bytes = [.. new byte[sizeof(ulong)], .. Unknown.Bytes.Skip(sizeof(ulong))];
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes, id);
+        return this with { Unknown = Unknown with { Bytes = bytes } };
+    }
 }

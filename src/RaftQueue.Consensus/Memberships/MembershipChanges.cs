@@ -26,12 +26,13 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
                 return null;
             MembershipRecord current = state.Members!;
             if (!state.IsBootstrapped)
-                return current;
+                return WithFoundingId(current);
             if (!replication.Ready || IsUncommitted)
                 return null;
-            if (current.IsJoint)
-                return new MembershipRecord(current.Voters, current.Learners);
-            return _requested ?? NextSwap(current) ?? NextPromotion(current);
+            MembershipRecord? next = current.IsJoint
+                ? new MembershipRecord(current.Voters, current.Learners)
+                : _requested ?? NextSwap(current) ?? NextPromotion(current);
+            return next is not null || LacksFoundingId(current) ? WithFoundingId(next ?? current) : null;
         }
     }
 
@@ -75,6 +76,42 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
             MembershipChangeKind.Promote => Promote(current, change.Node),
             _ => Remove(current, change.Node),
         };
+    }
+
+    private bool LacksFoundingId(MembershipRecord record)
+    {
+        // This runs in every iteration of the leader's loop, so it allocates nothing.
+        static bool Lacks(IReadOnlyList<MemberInfo> members)
+        {
+            for (int i = 0; i < members.Count; i++)
+            {
+                if (members[i].FoundingId == 0)
+                    return true;
+            }
+
+            return false;
+        }
+
+        return state.Options.NewFoundingId != 0 && (Lacks(record.Voters) || Lacks(record.Learners));
+    }
+
+    /// <summary>
+    /// Gives all members the id that any current member has, or else a new one. A committed id therefore stays the same while any
+    /// member that knows it remains.
+    /// </summary>
+    private MembershipRecord WithFoundingId(MembershipRecord next)
+    {
+        if (!LacksFoundingId(next))
+            return next;
+        MembershipRecord current = state.Members!;
+        ulong id = current
+            .Voters.Concat(current.Learners)
+            .Concat(current.Outgoing)
+            .Select(static member => member.FoundingId)
+            .FirstOrDefault(static each => each != 0, state.Options.NewFoundingId);
+        return new MembershipRecord(next.Voters.Select(WithId), next.Learners.Select(WithId), next.Outgoing.Select(WithId));
+
+        MemberInfo WithId(MemberInfo member) => member.WithFoundingId(id);
     }
 
     private MembershipChangeResult AddLearner(MembershipRecord current, MemberInfo member)

@@ -26,7 +26,9 @@ internal sealed class HealthReports(NodeShared node)
     /// Returns this node's problem. If the shards have several, the higher value is the likelier cause. Thread-safe.
     /// </summary>
     public static NodeProblem OwnProblem(ReplicaLoop loop) =>
-        loop.Stopping is not null ? NodeProblem.Stopping : (NodeProblem)loop.Shards.Max(static shard => (int)shard.Link.Problem);
+        loop.Stopping is not null ? NodeProblem.Stopping
+        : loop.Identity.IsStray ? NodeProblem.Stray
+        : (NodeProblem)loop.Shards.Max(static shard => (int)shard.Link.Problem);
 
     /// <summary>Returns a connected peer's problem, or <c>None</c> if it has sent no report. Thread-safe.</summary>
     public NodeProblem ProblemOf(NodeId peer) =>
@@ -55,7 +57,9 @@ internal sealed class HealthReports(NodeShared node)
         if (indexes.Length < node.Options.Shards * sizeof(long))
             return false;
         // A problem that only a newer release knows still means that the peer is not ready.
-        NodeProblem problem = numbers[0] <= (ulong)NodeProblem.Stopping ? (NodeProblem)numbers[0] : NodeProblem.Behind;
+        NodeProblem problem = numbers[0] is <= (ulong)NodeProblem.Stopping or (ulong)NodeProblem.Stray
+            ? (NodeProblem)numbers[0]
+            : NodeProblem.Behind;
         var applied = new LogIndex[node.Options.Shards];
         for (int shard = 0; shard < applied.Length; shard++)
             applied[shard] = new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(indexes[(shard * sizeof(long))..]));

@@ -28,4 +28,7 @@ public enum NodeProblem
 
     /// <summary>A connected peer has stopped reporting, as a frozen process does. No node reports this about itself.</summary>
     Silent = 8,
+
+    /// <summary>The node belongs to a cluster that was founded separately from the one that its peers belong to.</summary>
+    Stray = 9,
 }

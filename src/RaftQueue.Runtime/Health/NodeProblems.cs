@@ -20,6 +20,7 @@ public static class NodeProblems
             NodeProblem.DiskStalled => ("disk_stalled", "its log disk is stalled"),
             NodeProblem.Stopping => ("stopping", "it is stopping"),
             NodeProblem.Silent => ("silent", "it is connected but does not respond"),
+            NodeProblem.Stray => ("stray", "it belongs to another cluster than its peers"),
             _ => throw new ArgumentOutOfRangeException(nameof(problem)),
         };
 }

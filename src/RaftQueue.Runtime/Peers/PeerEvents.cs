@@ -28,6 +28,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         {
             replica.Peers.Connected(peer, theirs);
             replica.Configuration.Connected(peer);
+            replica.Identity.Connected(peer);
             foreach (ShardReplica shard in replica.Shards)
             {
                 shard.Raft.ConnectionOpened(peer, now / 1000, theirs.HeartbeatMs, theirs.ElectionTimeoutMs);
@@ -58,6 +59,9 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         if (ShouldLog(reason))
             node.Log.Warning($"connection with node {peer?.ToString() ?? "unknown"} refused: {reason}");
     }
+
+    public void OtherClusterFound(Handshake theirs) =>
+        replica.Post(now => replica.Identity.OtherClusterFound(theirs, now / 1000));
 
     public void DialFailed(NodeId peer, string address, string reason)
     {
@@ -129,6 +133,8 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
             Process = node.Process,
             Target = target,
             Blank = !replica.IsListedAsMember,
+            FoundingId = replica.Identity.FoundingId,
+            ListsTarget = replica.Shards[0].Link.View.Membership?.Find(target) is not null,
             HttpAddress = options.HttpAdvertised,
             PeerAddress = options.PeerAdvertised,
         };

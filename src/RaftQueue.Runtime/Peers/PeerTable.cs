@@ -16,6 +16,7 @@ internal sealed class PeerTable(NodeShared node)
     private readonly Dictionary<NodeId, PeerAddress> _callers = [];
     private readonly Dictionary<NodeId, long> _reconnections = [];
     private readonly Dictionary<NodeId, Handshake> _connected = [];
+    private readonly HashSet<NodeId> _closing = [];
     private readonly Dictionary<NodeId, byte> _maxClusterVersions = [];
 
     public bool IsConnected(NodeId peer) => HandshakeOf(peer) is not null;
@@ -55,8 +56,12 @@ internal sealed class PeerTable(NodeShared node)
     public bool TryAdmit(Handshake theirs) =>
         _callers.Count < MaxCallers && _callers.TryAdd(theirs.Node, new PeerAddress(theirs.Node, theirs.PeerAddress));
 
+    /// <summary>Makes <see cref="UpdatePeers"/> close a connected peer's connection once, so that the handshake is repeated.</summary>
+    public void Reconnect(NodeId peer) => _closing.Add(peer);
+
     public void Disconnected(NodeId peer)
     {
+        _closing.Remove(peer);
         _callers.Remove(peer);
         lock (_gate)
             _connected.Remove(peer);
@@ -85,15 +90,17 @@ internal sealed class PeerTable(NodeShared node)
                 peers[member.Id] = new PeerAddress(member.Id, node.Options.MovedMember(member.Id)?.Peer ?? member.PeerAddress);
         }
 
-        foreach (MemberOptions member in node.Options.Members)
-            peers.TryAdd(member.Id, new PeerAddress(member.Id, member.Peer));
+        if (!shards[0].Loop.Identity.IsFoundingAlone(shards[0].Raft.Membership))
+        {
+            foreach (MemberOptions member in node.Options.Members)
+                peers.TryAdd(member.Id, new PeerAddress(member.Id, member.Peer));
+            foreach (PeerAddress caller in _callers.Values)
+                peers.TryAdd(caller.Id, caller);
+        }
 
-        foreach (PeerAddress caller in _callers.Values)
-            peers.TryAdd(caller.Id, caller);
         // Stay connected to former members so that they can be notified of their removal.
         foreach (NodeId connected in ConnectedPeers())
             peers.TryAdd(connected, new PeerAddress(connected, HandshakeOf(connected)!.PeerAddress));
-        peers.Remove(node.Self);
-        node.Network.UpdatePeers([.. peers.Values]);
+        node.Network.UpdatePeers([.. peers.Values.Where(peer => peer.Id != node.Self && !_closing.Contains(peer.Id))]);
     }
 }

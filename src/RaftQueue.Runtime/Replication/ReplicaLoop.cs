@@ -49,6 +49,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 
     public ConfigurationWatch Configuration { get; } = new(node);
 
+    public ClusterIdentity Identity { get; set; } = null!;
+
     public WaitingLeases Waiting { get; } = new(node);
 
     public ClusterChanges Changes { get; } = new(node);
@@ -203,6 +205,7 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
         if (sweep)
         {
             Bootstrap.Sweep(this, now);
+            Identity.Sweep(this, now / 1000);
             NoticeIncarnations(now);
             Hashes.Sweep(this, now);
             Transfers.Sweep(now, Peers);

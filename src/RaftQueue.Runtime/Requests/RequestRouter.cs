@@ -48,6 +48,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         Task<CommandOutcome> completion = request.Task;
         NotAppliedReason reason =
             EntryHeader.Size + CommandFrame.HeaderSize + body.Length > node.Wal.MaxEntryBytes ? NotAppliedReason.TooLarge
+            : type is CommandType.Enqueue or CommandType.PutSchedule or CommandType.RunSchedule && replica.Loop.Identity.IsStray
+                ? NotAppliedReason.Stray
             : ExceedsKeyShare(request) ? NotAppliedReason.KeyShareUsed
             : node.Replies.Add(request);
         if (reason is NotAppliedReason.Overloaded or NotAppliedReason.RequestShareUsed)

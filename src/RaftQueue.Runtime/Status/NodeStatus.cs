@@ -16,6 +16,9 @@ public sealed record NodeStatus(
 
     public IReadOnlyList<ClusterWarning> Warnings { get; init; } = [];
 
+    /// <summary>The number of nodes that this node rejects because their cluster was founded separately.</summary>
+    public int OtherClusterNodes => Warnings.Count(static warning => warning.Code == ClusterIdentity.WarningCode);
+
     /// <summary>
     /// The cluster version that this node has applied in every shard, or <see cref="ClusterVersions.None"/> if it has no state.
     /// </summary>

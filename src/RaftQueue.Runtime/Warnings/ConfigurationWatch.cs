@@ -15,6 +15,8 @@ internal sealed class ConfigurationWatch(NodeShared node)
     /// <summary>The reports and the local membership are briefly outdated after a restart.</summary>
     private const long WarnAfterMs = 2_000;
 
+    private const string FoundingIdName = "founding id";
+
     private readonly Dictionary<NodeId, Dictionary<string, string>> _reports = [];
     private readonly Dictionary<NodeId, byte[]> _sent = [];
     private Dictionary<string, long> _foundSinceMs = new(StringComparer.Ordinal);
@@ -53,6 +55,7 @@ internal sealed class ConfigurationWatch(NodeShared node)
         _sweptAtMs = nowMs;
         MemberInfo[] members = [.. membership.Voters.Concat(membership.Learners).OrderBy(static member => member.Id.Value)];
         SendReport(loop, members);
+        ReconnectToOtherClusters(loop);
         StateLimits.Update(members, ValueAt);
         // A wiped node's stored addresses are about to be replaced, along with its incarnation.
         MemberInfo[] running = Array.FindAll(members, member =>
@@ -61,6 +64,7 @@ internal sealed class ConfigurationWatch(NodeShared node)
         );
         Publish(
             [
+                .. loop.Identity.Warnings,
                 .. running
                     .Select(member => ChangedAddress(loop, member) ?? FailedDials(member, running))
                     .OfType<ClusterWarning>(),
@@ -89,6 +93,8 @@ internal sealed class ConfigurationWatch(NodeShared node)
     {
         var report = new Dictionary<string, string>(node.Options.SharedSettings, StringComparer.Ordinal);
         StateLimits.AddTo(report);
+        if (loop.Identity.FoundingId is not 0 and var foundingId)
+            report[FoundingIdName] = $"{foundingId:x16}";
         foreach (MemberInfo member in members)
         {
             if (Probes.FailureOf(member.Id) is { } failure)
@@ -102,6 +108,20 @@ internal sealed class ConfigurationWatch(NodeShared node)
             bool isKnown = _sent.TryGetValue(peer, out byte[]? sent) ? sent.AsSpan().SequenceEqual(message) : report.Count == 0;
             if (!isKnown && node.Network.Send(peer, FrameKind.Forward, default, urgent: true, message))
                 _sent[peer] = message;
+        }
+    }
+
+    /// <summary>Two nodes may have connected before both knew their clusters' ids. A new handshake compares those.</summary>
+    private void ReconnectToOtherClusters(ReplicaLoop loop)
+    {
+        if (!_reports[node.Self].TryGetValue(FoundingIdName, out string? own))
+            return;
+        foreach (NodeId peer in loop.Peers.ConnectedPeers())
+        {
+            if (_reports.GetValueOrDefault(peer)?.GetValueOrDefault(FoundingIdName) is not { } theirs || theirs == own)
+                continue;
+            loop.Peers.Reconnect(peer);
+            loop.MembershipChanged();
         }
     }
 

@@ -14,6 +14,7 @@ const problems = {
   disk_stalled: { reason: 'its log disk is stalled', advice: 'Check its disk, and replace the disk if it does not recover.' },
   apply_stalled: { reason: 'it has stopped applying entries', advice: 'Check its disk and CPU.' },
   not_committing: { reason: 'writes are not being committed', advice: 'Check the disks of all nodes and the network.' },
+  stray: { reason: 'it belongs to another cluster', advice: 'Keep its data, and follow the runbook to save its jobs.' },
   stopping: { reason: 'it is stopping', advice: 'Start it again when it has stopped.' },
 };
 

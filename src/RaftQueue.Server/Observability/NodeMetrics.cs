@@ -50,6 +50,12 @@ internal static class NodeMetrics
             "1 while the disk has no space for the log or the state. New work is rejected or handled by other nodes."
         );
         meter.CreateObservableGauge(
+            "raftqueue.other_cluster.nodes",
+            () => status().OtherClusterNodes,
+            "{node}",
+            "Nodes that this node rejects because they belong to another cluster with the same name."
+        );
+        meter.CreateObservableGauge(
             "raftqueue.loop.longest_turn",
             () => status().Loops.Select(loop => Of("loop", loop.Name, loop.LongestTurnMicroseconds / 1e6)),
             "s",

@@ -90,7 +90,10 @@ internal sealed class PeerConnector(NodeId peer, string address, TransportOption
         if (header.Kind != FrameKind.HelloReply || !ControlMessageCodec.TryDecode(bytes, out Handshake? theirs))
             throw new IOException("invalid handshake response");
         string? difference = Handshake.Compare(hello.Handshake, theirs);
-        return difference is null ? new HandshakeResult(theirs) : new HandshakeResult(null, difference);
+        Handshake? other = Handshake.AreFoundedSeparately(hello.Handshake, theirs) ? theirs : null;
+        return difference is null
+            ? new HandshakeResult(theirs)
+            : new HandshakeResult(null, difference) { OfOtherCluster = other };
     }
 
     /// <summary>Waits until an address is known. After a timeout, the lookup continues for a later dial.</summary>

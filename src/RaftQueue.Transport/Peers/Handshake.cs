@@ -58,6 +58,20 @@ public sealed record Handshake : IControlMessage<Handshake>
     /// <summary>Gets whether the sender issues job ids as release 1.0 does. Earlier prereleases omit the field.</summary>
     public bool HasFinalIds { get; init; } = true;
 
+    /// <summary>Gets the random id of the sender's cluster, or 0 if the sender knows no committed one and so matches any.</summary>
+    public ulong FoundingId { get; init; }
+
+    /// <summary>Gets whether the sender's stored membership lists <see cref="Target"/>.</summary>
+    public bool ListsTarget { get; init; }
+
+    /// <summary>Returns whether two nodes that expected each other belong to clusters that were founded separately.</summary>
+    public static bool AreFoundedSeparately(Handshake mine, Handshake theirs) =>
+        mine.FoundingId != 0
+        && theirs.FoundingId != 0
+        && mine.FoundingId != theirs.FoundingId
+        && mine.ClusterId == theirs.ClusterId
+        && Address(mine, theirs) is null;
+
     /// <summary>
     /// Returns null if the two handshakes are compatible. Otherwise describes the first difference from the viewpoint of
     /// <paramref name="mine"/>, such as "Shards is 1 here and 4 on node 2".
@@ -69,6 +83,7 @@ public sealed record Handshake : IControlMessage<Handshake>
             ?? RejectPrerelease(theirs)
             ?? Versions(mine, theirs)
             ?? Address(mine, theirs)
+            ?? (AreFoundedSeparately(mine, theirs) ? $"node {node} belongs to another cluster with the same name" : null)
             ?? Difference("Shards", mine.Shards, theirs.Shards, node)
             ?? Difference("Durability", mine.Durability, theirs.Durability, node);
     }
@@ -85,7 +100,7 @@ public sealed record Handshake : IControlMessage<Handshake>
 
     static int IControlMessage<Handshake>.FieldCount => 15;
 
-    static int IControlMessage<Handshake>.OptionalFieldCount => 2;
+    static int IControlMessage<Handshake>.OptionalFieldCount => 4;
 
     static Handshake IControlMessage<Handshake>.ReadFields(ref MessagePackReader reader) =>
         new()
@@ -109,11 +124,18 @@ public sealed record Handshake : IControlMessage<Handshake>
             HasFinalIds = false,
         };
 
-    static Handshake IControlMessage<Handshake>.ReadOptionalField(Handshake message, int position, ref MessagePackReader reader)
-    {
-        bool value = reader.ReadBoolean();
-        return position == 0 ? message with { HasFinalHashes = value } : message with { HasFinalIds = value };
-    }
+    static Handshake IControlMessage<Handshake>.ReadOptionalField(
+        Handshake message,
+        int position,
+        ref MessagePackReader reader
+    ) =>
+        position switch
+        {
+            0 => message with { HasFinalHashes = reader.ReadBoolean() },
+            1 => message with { HasFinalIds = reader.ReadBoolean() },
+            2 => message with { FoundingId = reader.ReadUInt64() },
+            _ => message with { ListsTarget = reader.ReadBoolean() },
+        };
 
     void IControlMessage<Handshake>.WriteFields(ref MessagePackWriter writer)
     {
@@ -134,6 +156,8 @@ public sealed record Handshake : IControlMessage<Handshake>
         writer.Write(Process);
         writer.Write(HasFinalHashes);
         writer.Write(HasFinalIds);
+        writer.Write(FoundingId);
+        writer.Write(ListsTarget);
     }
 
     public bool IsValid() => Node.Value > 0 && Target.Value >= 0;

@@ -27,6 +27,9 @@ public interface IPeerHandler
     /// </summary>
     void Rejected(NodeId? peer, string reason);
 
+    /// <summary>Called after <see cref="Rejected"/> if <see cref="Handshake.AreFoundedSeparately"/> is the reason.</summary>
+    void OtherClusterFound(Handshake theirs) { }
+
     /// <summary>
     /// Called after each attempt to connect to a disconnected peer that fails without a rejection, such as a host name that does
     /// not resolve or a timeout. Attempts repeat several times per second.

@@ -390,6 +390,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
                 return DialResult.Failed;
             default:
                 handler.Rejected(Peer, response.Rejection);
+                if (response.OfOtherCluster is { } theirs)
+                    handler.OtherClusterFound(theirs);
                 return response.Cause is null ? DialResult.Rejected : DialResult.Failed;
         }
     }

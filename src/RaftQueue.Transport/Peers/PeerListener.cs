@@ -212,6 +212,8 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         if (difference is null)
             return true;
         handler.Rejected(theirs.Node, difference);
+        if (Handshake.AreFoundedSeparately(mine, theirs))
+            handler.OtherClusterFound(theirs);
         // A prerelease would find our handshake compatible.
         if (Handshake.RejectPrerelease(theirs) is { } reason)
             await connection.SendGoodbyeAsync(new GoodbyeMessage(GoodbyeMessage.Cause.Rejected, reason), limit);

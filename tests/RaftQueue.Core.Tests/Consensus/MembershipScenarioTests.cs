@@ -50,6 +50,41 @@ public sealed class MembershipScenarioTests
     }
 
     [Fact]
+    public void AFoundingIdSurvivesTheChangesOfALeaderThatDoesNotKnowIt()
+    {
+        var lab = new Lab(3);
+        lab.Elect(1);
+        Update(2, newFoundingId: 22);
+        Assert.Equal([22UL, 22, 22], Ids());
+
+        Lead(1);
+        lab.Node(3).Wipe(new Incarnation(77));
+        lab[1].PeerIncarnation(new NodeId(3), new Incarnation(77), Entries.Member(3), lab.NowMs);
+        lab.Advance(1_000);
+        Assert.Equal([22UL, 22, 0], Ids());
+
+        Update(3, newFoundingId: 33);
+        Assert.Equal([22UL, 22, 22], Ids());
+
+        IEnumerable<ulong> Ids() => lab[1].Membership!.Voters.Select(voter => voter.FoundingId);
+
+        void Update(int node, ulong newFoundingId)
+        {
+            lab.Node(node).NewFoundingId = newFoundingId;
+            lab.Node(node).Start();
+            lab.Advance(100);
+            Lead(node);
+        }
+
+        void Lead(int node)
+        {
+            Assert.True(lab[lab.Leader()].TransferLeadership(new NodeId(node), lab.NowMs));
+            lab.Advance(200);
+            Assert.Equal(node, lab.Leader());
+        }
+    }
+
+    [Fact]
     public void AJointMembershipNeedsBothHalves()
     {
         var lab = new Lab(5);

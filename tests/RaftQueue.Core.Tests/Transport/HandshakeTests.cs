@@ -119,6 +119,26 @@ public sealed class HandshakeTests
         Assert.Equal(rejection is null, Handshake.Compare(two, one) is null);
     }
 
+    [Theory]
+    [InlineData(7, 7, null)]
+    [InlineData(7, 0, null)]
+    [InlineData(0, 7, null)]
+    [InlineData(7, 8, "node 2 belongs to another cluster with the same name")]
+    public void OnlyTwoDifferentFoundingIdsConflict(ulong mine, ulong theirs, string? rejection) =>
+        Assert.Equal(
+            rejection,
+            Handshake.Compare(
+                TestNode.HandshakeOf(1, 2) with
+                {
+                    FoundingId = mine,
+                },
+                TestNode.HandshakeOf(2, 1) with
+                {
+                    FoundingId = theirs,
+                }
+            )
+        );
+
     [Fact]
     public void TimeoutsMayDiffer() =>
         Assert.Null(
@@ -144,7 +164,7 @@ public sealed class HandshakeTests
     {
         Handshake handshake = TestNode.HandshakeOf(1, 2);
         byte[] longer = [.. Wire.Encode(handshake), 0x91, 0xa1, 0x41];
-        Assert.Equal([0xdc, 0, 17], longer[..3]);
+        Assert.Equal([0xdc, 0, 19], longer[..3]);
         longer[2]++;
         Assert.True(ControlMessageCodec.TryDecode(longer, out Handshake? read));
         Assert.Equal(handshake, read);

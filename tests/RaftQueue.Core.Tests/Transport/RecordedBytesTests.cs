@@ -23,22 +23,34 @@ public sealed class RecordedBytesTests
         HttpAddress = new string('h', 32),
         PeerAddress = "",
         Process = 65_535,
+        FoundingId = 0x0102_0304_0506_0708,
+        ListsTarget = true,
     };
 
-    private static readonly string s_handshakeHex =
-        "dc0011a74772c3bcc39f6502ccffa3312e30ce00010000ac71756f72756d2d6673796e6332ccc87fcfffffffffffffffffce7fffffffc3"
+    // the fields of release 1.1
+    private static readonly string s_fieldsHex =
+        "a74772c3bcc39f6502ccffa3312e30ce00010000ac71756f72756d2d6673796e6332ccc87fcfffffffffffffffffce7fffffffc3"
         + "d9206868686868686868686868686868686868686868686868686868686868686868"
         + "a0cdffffc3c3";
 
+    private static readonly string s_handshakeHex = $"dc0013{s_fieldsHex}cf0102030405060708c3";
+
     [Fact]
     public void HandshakeKeepsItsBytes() => AssertBytes(s_handshakeHex, s_handshake);
+
+    [Fact]
+    public void TheHandshakeOfThePreviousReleaseHasNoFoundingId()
+    {
+        Assert.True(ControlMessageCodec.TryDecode(Convert.FromHexString("dc0011" + s_fieldsHex), out Handshake? earlier));
+        Assert.Equal(s_handshake with { FoundingId = 0, ListsTarget = false }, earlier);
+    }
 
     [Theory]
     [InlineData("9f", 2)]
     [InlineData("dc0010", 1)]
     public void TheHandshakeOfAnEarlierPrereleaseIsRejected(string header, int missingFields)
     {
-        byte[] bytes = Convert.FromHexString(header + s_handshakeHex[6..^(2 * missingFields)]);
+        byte[] bytes = Convert.FromHexString(header + s_fieldsHex[..^(2 * missingFields)]);
         Assert.True(ControlMessageCodec.TryDecode(bytes, out Handshake? earlier));
         Assert.Contains("incompatible prerelease", Handshake.Compare(s_handshake, earlier), StringComparison.Ordinal);
     }

@@ -115,3 +115,19 @@ tests:
             exp_annotations:
               summary: Node a1 of cluster a is overloaded and rejects requests.
               runbook: docs/operations/runbooks.md#24-a-node-is-overloaded
+
+  - name: a node finds peers of another cluster
+    interval: 1m
+    input_series:
+      - series: 'raftqueue_other_cluster_nodes{raftqueue_cluster="a", instance="a3"}'
+        values: 0x2 2x3 0x3
+    alert_rule_test:
+      - { alertname: RaftQueueOtherCluster, eval_time: 2m, exp_alerts: [] }
+      - { alertname: RaftQueueOtherCluster, eval_time: 8m, exp_alerts: [] }
+      - alertname: RaftQueueOtherCluster
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, raftqueue_cluster: a, instance: a3 }
+            exp_annotations:
+              summary: Node a3 of cluster a has peers in another cluster.
+              runbook: docs/operations/runbooks.md#25-a-node-belongs-to-another-cluster

@@ -45,6 +45,9 @@ internal static class Outcomes
             NotAppliedReason.Stalled => NoLeader(
                 "This node is stalled and cannot follow the leader; nothing was applied. Try another node."
             ),
+            NotAppliedReason.Stray => NoLeader(
+                "This node belongs to another cluster than its peers; nothing was applied. Try another node."
+            ),
             NotAppliedReason.DiskFull => Busy(
                 "The disk is full. New work is rejected until space is available; "
                     + "existing jobs can be finished while reserved space remains. Free some space, or delete jobs."

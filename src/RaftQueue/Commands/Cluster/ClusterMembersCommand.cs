@@ -36,7 +36,8 @@ internal static class ClusterMembersCommand
                 if (!Uri.TryCreate(address, UriKind.Absolute, out Uri? httpAddress))
                     throw new UsageException($"--http is \"{address}\"; expected a URL such as http://node4:8080.");
                 await run.Client.Administration.AddMemberAsync(id, run.Parsed.GetValue(peer)!, httpAddress);
-                await AwaitVoterAsync(run, id);
+                if (await AwaitVoterAsync(run, id) is { } obstacle)
+                    return ExitCode.Fail($"{obstacle.Message} {obstacle.Advice}");
                 return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, _ =>
                     Console.Out.WriteLine($"node {id} is now a voting member")
                 );
@@ -60,14 +61,17 @@ internal static class ClusterMembersCommand
         });
     }
 
-    private static async Task AwaitVoterAsync(ClientCommand run, int id)
+    /// <summary>Returns null once the node is a voter, or the warning that explains why it cannot become one.</summary>
+    private static async Task<ClusterWarning?> AwaitVoterAsync(ClientCommand run, int id)
     {
         var progress = new ProgressLine(ProgressInterval);
+        ClusterWarning? obstacle;
         while (true)
         {
             ClusterInfo cluster = await run.Client.Administration.GetClusterAsync();
             ClusterMember?[] seen = [.. cluster.Shards.Select(shard => shard.Members.FirstOrDefault(member => member.Id == id))];
-            if (Array.TrueForAll(seen, member => member?.Role == "voter"))
+            obstacle = cluster.Warnings.FirstOrDefault(each => each.Node == id && each.Code == "other_cluster");
+            if (obstacle is not null || Array.TrueForAll(seen, member => member?.Role == "voter"))
                 break;
             bool isConnected = cluster.NodeId == id || seen.Any(member => member?.Reachable == true);
             if (progress.IsDue)
@@ -84,5 +88,6 @@ internal static class ClusterMembersCommand
         }
 
         progress.End();
+        return obstacle;
     }
 }

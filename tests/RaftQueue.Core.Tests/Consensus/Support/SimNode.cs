@@ -33,6 +33,9 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
     /// </summary>
     public LogIndex Checked { get; set; }
 
+    /// <summary>Gets or sets the option of the next start. With 0, the node leads like release 1.1.</summary>
+    public ulong NewFoundingId { get; set; }
+
     public void Start()
     {
         var options = new RaftOptions
@@ -44,6 +47,7 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
             MaxAppendBytes = 400,
             MaxInflightBytes = 1200,
             MaxInflightMessages = 6,
+            NewFoundingId = NewFoundingId,
         };
         var start = new RaftStart
         {

@@ -84,7 +84,7 @@ internal sealed class DiskComparison(ScaleOptions options, string earlier)
         await CheckpointAsync(cluster.All[0]);
         bench.RescheduleJobs(Queue, ReplayedJobs);
         cluster.KillAll();
-        Directory.Move(_turn, _seed);
+        Tool.Run("sh", ["-ec", "rm -rf \"$1\"; mv \"$0\" \"$1\"", _turn, _seed]);
     }
 
     private ScaleNode Copy(string program, long? iops)

@@ -20,6 +20,8 @@ internal static class RecoveryRun
         var leader = (ScaleNode)cluster.WaitUntilCaughtUp(RepairTimeout);
         ClusterNode follower = cluster.All.Last(node => node != leader);
         var others = new Cluster([.. cluster.All.Where(node => node != follower)]);
+        foreach (ClusterNode node in cluster.All) // Followers lag behind a load at the maximum rate.
+            WaitUntilApplied(leader, node);
 
         Measure("calm", () => Thread.Sleep(TimeSpan.FromSeconds(options.Seconds)));
         Measure("a restart after kill -9", () => Restart(isWiped: false));

@@ -10,7 +10,7 @@
 # --iops N gives each node an emulated network disk (networkdisk.c) with that many reads per second. It needs gcc.
 # --recovery only restarts and replaces a node while --rate jobs per second are rescheduled, and checks that no election occurs.
 # --earlier EXECUTABLE only compares with that build on the emulated disk: a restart, rescheduling, a backup, a search and a
-# transfer, with 3 million jobs. It takes six minutes, and needs a quiet machine.
+# transfer, with 3 million jobs. It takes four minutes, and needs a quiet machine.
 # --purge runs only a one-minute measurement: with state five times the budget (16 MiB by default), it checks that a purge raises
 # the p99 of enqueues into another queue at most five times. It needs a quiet machine.
 # --search runs only a one-minute measurement: it checks that a search by payload text through --jobs jobs (at least 100000)

@@ -283,7 +283,7 @@ public sealed partial class JobModel
         job.EndedBy = null;
         job.Worker = worker;
         job.Progress = null;
-        job.ResumeSequence = 0;
+        (job.ResumeSequence, job.Writes) = (0, new());
         job.StartedAt = Now;
         job.LeaseEnd = Math.Min(
             Now + (leaseMs ?? job.Queue.Settings.Default("leaseMs") ?? Settings.DefaultLeaseMs),

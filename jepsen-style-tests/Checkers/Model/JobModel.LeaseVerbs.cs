@@ -92,7 +92,7 @@ public sealed partial class JobModel
             {
                 job!.LeaseEnd = Math.Min(Now + item.LeaseMs, job.LatestEnd);
                 job.Version++;
-                job.Progress = item.Text ?? job.Progress;
+                job.Progress = job.Writes.ProgressOf(item, Gates, Coverage) ?? job.Progress;
                 AppendLog(job, item, endsLease: false);
                 StoreResumeState(job, item.Resume);
                 OnJobChanged(job);

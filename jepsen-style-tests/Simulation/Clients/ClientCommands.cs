@@ -100,6 +100,7 @@ internal static class ClientCommands
                     Lease = lease,
                     LeaseMs = item.LeaseMs,
                     Progress = Utf8(item.Text),
+                    ProgressSequence = item.ProgressSequence,
                     Resume = resume,
                 }.Write(writer);
                 break;

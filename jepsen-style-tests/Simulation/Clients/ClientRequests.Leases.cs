@@ -109,6 +109,8 @@ internal sealed partial class ClientRequests
                 position
             ),
         };
+        if (kind == OperationKind.Extend && text is not null && _step.Number % 5 > 0)
+            item = item with { ProgressSequence = _step.Number % 5 };
         return UsesLongJobs ? WithLongJob(kind, item, grant, position) : item;
     }
 

@@ -6,12 +6,14 @@ namespace RaftQueue.Client;
 /// <param name="name">The last segment of the request path.</param>
 /// <param name="body">Builds the request body from the items.</param>
 /// <param name="length">Estimates the size of an item's variable content, in bytes.</param>
+/// <param name="newFields">For extends, learns whether the cluster is too old for their fields.</param>
 internal sealed class LeaseVerb<TItem>(
     ApiClient api,
     RaftQueueClientOptions options,
     string name,
     Func<IEnumerable<TItem>, LeaseItems> body,
-    Func<TItem, int> length
+    Func<TItem, int> length,
+    NewExtendFields? newFields = null
 )
 {
     private const int MaxItems = 1000;
@@ -37,7 +39,7 @@ internal sealed class LeaseVerb<TItem>(
             ShouldSplit = static exception => exception.ShouldSplitIdempotentItems,
         };
 
-    public LeaseVerb<TItem> WithOwnBatches() => new(api, options, name, body, length);
+    public LeaseVerb<TItem> WithOwnBatches() => new(api, options, name, body, length, newFields);
 
     /// <summary>Sends an item, batched with those of concurrent callers.</summary>
     public Task<LeaseResult> SendAsync(TItem item, CancellationToken cancellationToken) =>
@@ -81,6 +83,10 @@ internal sealed class LeaseVerb<TItem>(
             try
             {
                 response = await api.SendAsync(RequestOf(sent, canBeSplit), cancellationToken).ConfigureAwait(false);
+            }
+            catch (RaftQueueException exception) when (newFields?.PauseIfRejected(sent, exception) == true)
+            {
+                continue;
             }
             catch (RaftQueueException exception)
                 when (exception.IsUndeliverable && items is [var only] && PlainItems.Reduce(only) is TItem reduced)

@@ -28,4 +28,12 @@ public sealed record Extend(
     /// Whether <c>ResumeState</c> contains new work. It resets <see cref="JobInfo.Failures"/>, up to 1,000 times.
     /// </summary>
     public bool? Progressed { get; init; }
+
+    /// <summary>Orders the reports of one lease. The server rejects a number without a report.</summary>
+    [JsonInclude]
+    internal long? ProgressSequence
+    {
+        get => Progress is { IsNull: false } ? field : null;
+        init;
+    }
 }

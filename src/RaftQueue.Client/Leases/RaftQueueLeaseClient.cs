@@ -56,8 +56,9 @@ public sealed class RaftQueueLeaseClient : IDisposable
             _api,
             options,
             "extend",
-            extends => new LeaseItems { Extends = extends },
-            extend => (extend.Progress?.Text.Length ?? 0) + CountBytes(extend.ResumeState) + Length(extend.Logs)
+            extends => new LeaseItems { Extends = [.. extends.Select(NewExtendFields.Adapt)] },
+            extend => (extend.Progress?.Text.Length ?? 0) + CountBytes(extend.ResumeState) + Length(extend.Logs),
+            NewExtendFields
         );
         _writeState = _extend.WithOwnBatches();
         _release = new(
@@ -77,6 +78,8 @@ public sealed class RaftQueueLeaseClient : IDisposable
     }
 
     internal LeaseVerb<Extend> Extensions => _extend;
+
+    internal NewExtendFields NewExtendFields { get; } = new();
 
     /// <summary>
     /// Leases jobs. Returns as soon as at least one job is available, or returns an empty list after

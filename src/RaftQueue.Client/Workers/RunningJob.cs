@@ -10,6 +10,7 @@ public sealed partial class RunningJob
     private RunLog? _log;
     private int _state;
     private volatile string? _progress;
+    private int _reports;
 
     internal RunningJob(JobInfo job, string token)
     {
@@ -107,6 +108,10 @@ public sealed partial class RunningJob
             Exception = exception,
         };
     }
+
+    /// <summary>Returns an extension whose progress no earlier report of this run can replace, however late it arrives.</summary>
+    internal Extend NewReport(TimeSpan duration, JsonText? progress) =>
+        new(Token, duration, progress) { ProgressSequence = Interlocked.Increment(ref _reports) };
 
     /// <summary>Predicts whether the outcome makes the job dead, assuming that progress can still reset its failures.</summary>
     internal bool IsPermanentFailure(JobOutcome outcome) => IsFatal(outcome, FailuresSinceProgress);

@@ -199,7 +199,7 @@ internal sealed class JobExecutor : IDisposable
         try
         {
             LeaseResult result = await _storage
-                .Client.Leases.ExtendAsync(new Extend(running.Token, AckLease, progress))
+                .Client.Leases.ExtendAsync(running.NewReport(AckLease, progress))
                 .ConfigureAwait(false);
             return result.Status == LeaseStatus.Ok ? null : result.Detail ?? result.Status.ToString();
         }

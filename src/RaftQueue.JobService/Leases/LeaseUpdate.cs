@@ -20,6 +20,9 @@ public ref struct LeaseUpdate
     /// <summary>The result of an ack or the progress of an extend, as JSON text. Empty if not given.</summary>
     public ReadOnlySpan<byte> Json;
 
+    /// <inheritdoc cref="ExtendItem.ProgressSequence"/>
+    public long? ProgressSequence;
+
     /// <summary>The error of a nack or the reason of a release.</summary>
     public ReadOnlySpan<byte> Error;
 
@@ -88,6 +91,7 @@ public ref struct LeaseUpdate
                     Lease = lease,
                     LeaseMs = LeaseMs ?? 0,
                     Progress = Json,
+                    ProgressSequence = ProgressSequence,
                     Resume = Resume,
                     Logs = Logs,
                 }.Write(writer);

@@ -35,11 +35,16 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
     /// <summary>Whether an item needs <see cref="VersionGates.MessagesVersion"/>.</summary>
     public bool UsesMessages { get; private set; }
 
+    /// <summary>A field of an extend that an older cluster lacks, and the version that it needs.</summary>
+    public (string Name, byte Version)? GatedField { get; private set; }
+
     /// <summary>Adds a token. A malformed token was never issued, so it is reported as a lost lease.</summary>
     public void Add(ReadOnlySpan<byte> token, scoped in LeaseUpdate update)
     {
         ShardId? shard = null;
         UsesMessages |= update.AwaitMessage is not null || update.FirstUnread is not null;
+        if (update.ProgressSequence is not null)
+            GatedField = ("progressSequence", VersionGates.ProgressSequenceVersion);
         int firstDependency = FollowUps?.Dependencies.Count ?? 0;
         if (!update.FollowUps.IsEmpty || !update.DependsOn.IsEmpty)
             (FollowUps ??= new FollowUpTargets()).Add(update.FollowUps, update.DependsOn);

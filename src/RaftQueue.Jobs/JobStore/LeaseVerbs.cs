@@ -168,7 +168,7 @@ internal sealed class LeaseVerbs(
             {
                 _jobs.Run.Load(job.Run);
                 if (!item.Progress.IsEmpty)
-                    _jobs.Run.SetProgress(item.Progress);
+                    _jobs.Run.ReportProgress(item.Progress, _state.Gates.OrdersProgress ? item.ProgressSequence : null);
                 _logs.Append(job, item.Logs, endsLease: false);
                 _resumeStates.Apply(ref job, item.Resume);
                 lifecycle.SaveRun(ref job);

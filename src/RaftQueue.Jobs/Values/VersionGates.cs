@@ -13,6 +13,7 @@ public readonly record struct VersionGates(byte ClusterVersion)
     public const byte TreesVersion = 3;
     public const byte OrderedBatchSizeVersion = 4;
     public const byte MessageChoiceVersion = 4;
+    public const byte ProgressSequenceVersion = 4;
 
     /// <summary>
     /// Whether later jobs can trigger a permit reservation even if they need as many limits as the waiting job.
@@ -63,6 +64,9 @@ public readonly record struct VersionGates(byte ClusterVersion)
 
     /// <summary>Whether an ack adds a warning to the log of a job that has unread messages.</summary>
     public bool WarnsOfUnreadMessages => ClusterVersion >= 4;
+
+    /// <summary>Whether an extend's progress is ignored if a later report of its lease has overtaken it.</summary>
+    public bool OrdersProgress => ClusterVersion >= ProgressSequenceVersion;
 
     /// <summary>Whether an entry has set the version.</summary>
     public bool HasVersion => ClusterVersion != ClusterVersions.None;

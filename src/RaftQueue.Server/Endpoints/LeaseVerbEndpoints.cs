@@ -2,6 +2,8 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftQueue.JobService;
+using RaftQueue.Primitives;
+using RaftQueue.Server.Administration;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
@@ -31,6 +33,8 @@ internal static class LeaseVerbEndpoints
             return invalid;
         if (request.Batch.UsesMessages && await MessageEndpoints.RequireVersionAsync(context) is { } tooOld)
             return tooOld;
+        if (request.Batch.GatedField is not null && await RequireGatedFieldAsync(context, request.Batch) is { } lacksField)
+            return lacksField;
         if (request.Batch.HasDeadJobs)
             RequestAudit.NoteDeadJobs(context);
 
@@ -49,5 +53,22 @@ internal static class LeaseVerbEndpoints
             reply.EndObject();
             return true;
         });
+    }
+
+    /// <summary>
+    /// An extend sends no message to another shard, and must not fail because one has no leader. So only the shards of its leases
+    /// are checked, and one that is too old decides, because the worker then repeats the request without the field.
+    /// </summary>
+    private static async Task<Problem?> RequireGatedFieldAsync(RequestContext context, LeaseVerbBatch batch)
+    {
+        (string field, byte version) = batch.GatedField!.Value;
+        Problem?[] problems = await Task.WhenAll(
+            batch
+                .TokenShards.OfType<ShardId>()
+                .Distinct()
+                .Select(shard => ClusterVersionCheck.RequireAsync(context, version, field, shard))
+        );
+        return problems.FirstOrDefault(static problem => problem?.Code == ProblemCode.UpgradeRequired)
+            ?? problems.FirstOrDefault(static problem => problem is not null);
     }
 }

@@ -80,14 +80,18 @@ public sealed class WorkerTests
         await RunAsync(queue, 1, async (run, cancellationToken) =>
         {
             run.Progress = JsonText.Parse("7");
-            await UntilAsync(
-                () =>
-                    queue.Calls("extend").Count(extend => Text(extend) == """{"token":"t1","leaseMs":30000,"progress":7}""") >= 3,
-                cancellationToken
-            );
+            await UntilAsync(() => Reports().Length >= 3, cancellationToken);
             return JobOutcome.Done();
         });
         Assert.Single(queue.Calls("ack"));
+        long[] sequences = [.. Reports().Select(report => report.GetProperty("progressSequence").GetInt64())];
+        Assert.Equal(sequences.Distinct().Order(), sequences);
+        Assert.Equal(
+            sequences.Select(sequence => $$"""{"token":"t1","leaseMs":30000,"progress":7,"progressSequence":{{sequence}}}"""),
+            Reports().Select(Text)
+        );
+
+        JsonElement[] Reports() => [.. queue.Calls("extend").Where(extend => extend.TryGetProperty("progress", out _))];
     }
 
     /// <summary>

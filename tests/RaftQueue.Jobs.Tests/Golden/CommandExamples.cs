@@ -83,6 +83,22 @@ internal static class CommandExamples
         [
             (CommandType.Lease, [Bodies.Lease(["q"], orderedBatchTypes: ["*"], orderedBatchSize: 100)]),
             (CommandType.Retry, [Bodies.Retry(Id, MessageChoice.Keep)]),
+            (
+                CommandType.Extend,
+                [
+                    ItemBodies.Of(
+                        CommandType.Extend,
+                        [
+                            new(Tokens[0])
+                            {
+                                LeaseMs = 1,
+                                Text = "2",
+                                ProgressSequence = 3,
+                            },
+                        ]
+                    ),
+                ]
+            ),
             (CommandType.Change, [Bodies.Change(Id, ChangedFields.Payload, new PlainJob(), messages: MessageChoice.Delete)]),
         ];
 

@@ -69,6 +69,8 @@ public sealed partial class ModelRun
         var item = new ModelItem(WorkerToken(choices));
         for (int i = choices.Below(3); i > 0; i--)
             Call(CommandType.Extend, [item with { LeaseMs = 2_000, Resume = Resume(choices) }]);
+        if (_model.Gates.OrdersProgress)
+            ReportInAnyOrder(item with { LeaseMs = 2_000 }, choices);
         switch (choices.Below(8))
         {
             case 0 or 1:
@@ -88,6 +90,12 @@ public sealed partial class ModelRun
         }
 
         SteerAfter(item.Token, choices);
+    }
+
+    private void ReportInAnyOrder(ModelItem extend, Choices choices)
+    {
+        for (int i = choices.Below(4); i > 0; i--)
+            Call(CommandType.Extend, [extend with { Text = $"{i}", ProgressSequence = choices.Of<long?>(null, 0, 1, 2, 300) }]);
     }
 
     /// <summary>Releases a job that waits for its follow-ups and for existing jobs, which are usually external.</summary>

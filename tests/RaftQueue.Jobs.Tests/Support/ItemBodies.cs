@@ -72,6 +72,7 @@ public static class ItemBodies
             Lease = LeaseReference.Of(item.Token),
             LeaseMs = item.LeaseMs,
             Progress = Utf8(item.Text),
+            ProgressSequence = item.ProgressSequence,
             Logs = ModelLog.Encode(item.Logs),
             Resume = ModelResume.Encode(item.Resume),
         };

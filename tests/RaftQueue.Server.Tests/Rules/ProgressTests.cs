@@ -32,6 +32,19 @@ public sealed class ProgressTests
             Assert.Equal("succeeded 31 1", Counters(node.Job(id)));
         });
 
+    [Fact]
+    public Task AProgressSequenceOrdersReportsAndNeedsOne() => LongJobNode.RunAsync(1, node =>
+        {
+            string id = node.Enqueue(Queue);
+            JsonNode? job = node.Lease(Queue);
+            node.Accepted("extend", job, "'leaseMs':1000,'progress':20,'progressSequence':2");
+            node.Node.Restart();
+            node.Accepted("extend", job, "'leaseMs':1000,'progress':10,'progressSequence':1");
+            Assert.Equal(20, (int?)node.Job(id)["progress"]);
+            foreach (string invalid in (string[])["'progressSequence':3", "'progress':1,'progressSequence':-1"])
+                Assert.Equal("/progressSequence", (string?)node.Call("extend", job, "'leaseMs':1000," + invalid)["pointer"]);
+        });
+
     [Theory, MemberData(nameof(Shards))]
     public Task OnlyAnAcceptedWriteWithProgressResetsTheFailures(int shards) => LongJobNode.RunAsync(shards, node =>
         {

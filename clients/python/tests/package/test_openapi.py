@@ -127,7 +127,7 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
             "LeasedJob.lease": "token fence expiresAt remainingMs timeoutMs blocksOthers",
             "Ack": "token result logs then",
             "Nack": "token error delayMs dead logs then thenOnlyIfDead resumeState resumeSequence progressed",
-            "Extends.extends": "token leaseMs progress logs resumeState resumeSequence progressed",
+            "Extends.extends": "token leaseMs progress progressSequence logs resumeState resumeSequence progressed",
             "Releases.releases": "token reason started delayMs resumeState resumeSequence progressed "
             "then dependsOn onDependencyFailure awaitMessage",
             "Reschedule": "token delayMs runAt payload payloadBase64 contentType priority logs then readMessages",

@@ -28,6 +28,7 @@ export class LeaseKeeper {
   readonly #leaseMs: number;
   #expiresAt: number;
   #extendAt = 0;
+  #reports = 0;
   #isDenied = false;
   #isStopped = false;
   #isSendingLogs = false;
@@ -153,7 +154,7 @@ export class LeaseKeeper {
   /** Returns false if the lease is lost. The request is sent however late it is, because the process may have been suspended. */
   async #extend(withLogs = true): Promise<boolean> {
     const { progress } = this;
-    const fields = { progress: progress?.value };
+    const fields = progress && progress.value !== null ? { progress: progress.value, progressSequence: ++this.#reports } : {};
     const result = await (withLogs ? this.#sendWithLogs(fields) : this.#send(fields));
     // A job that died because its last lease expired runs nowhere else, and an ack still counts.
     if (result.status === "lease_lost") return result.mayFinish === true;

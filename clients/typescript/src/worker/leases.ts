@@ -9,6 +9,11 @@ const NOTICE = [
   { level: "warning", message: "Log lines or progress were omitted, because a request with them could not be delivered." },
 ];
 
+/** The fields of an extension that need cluster version 4, and how long they are omitted after a node has rejected one. */
+const NEW_FIELDS = ["progressSequence"];
+const NEW_FIELDS_PAUSE_MS = 60_000;
+const TOO_NEW: LeaseResult = { status: "not_applied" };
+
 type Item = Record<string, unknown>;
 
 export type Verb = "ack" | "nack" | "reschedule" | "release" | "extend";
@@ -58,22 +63,43 @@ function isUndeliverable(error: unknown): boolean {
 
 /** Returns the item with less diagnostic text, which must not cost a lease or an outcome, or nothing if it has none. */
 function reduce(item: Item): Item | undefined {
-  if ((item.logs && item.logs !== NOTICE) || item.progress !== undefined) return { ...item, logs: NOTICE, progress: undefined };
+  if ((item.logs && item.logs !== NOTICE) || item.progress !== undefined)
+    return { ...item, logs: NOTICE, progress: undefined, progressSequence: undefined };
   if (item.reason) return { ...item, reason: undefined };
   return item.error && item.error !== OMITTED_ERROR ? { ...item, error: OMITTED_ERROR } : undefined;
+}
+
+function withoutNewFields(item: Item): Item {
+  return Object.fromEntries(Object.entries(item).filter(([name]) => !NEW_FIELDS.includes(name)));
+}
+
+function isTooNew(error: unknown): boolean {
+  if (!(error instanceof RequestError)) return false;
+  return error.code === "upgrade_required" || error.errors.some(({ pointer }) => NEW_FIELDS.includes(pointer.split("/").at(-1)!));
 }
 
 /** Sends the operations on leases in batches. All of them are idempotent, so they need no idempotency keys. */
 export class LeaseOperations {
   readonly #transport: Transport;
   readonly #batchers: Partial<Record<Lane, Batcher<LeaseResult>>> = {};
+  #newFieldsResumeAt = 0;
 
   constructor(transport: Transport) {
     this.#transport = transport;
   }
 
+  get sendsNewFields(): boolean {
+    return performance.now() >= this.#newFieldsResumeAt;
+  }
+
   /** Never rejects. */
   async send(verb: Verb, item: Item, signal: AbortSignal): Promise<LeaseResult> {
+    const result = await this.#sendItem(verb, item, signal);
+    return result === TOO_NEW ? this.#sendItem(verb, item, signal) : result;
+  }
+
+  async #sendItem(verb: Verb, item: Item, signal: AbortSignal): Promise<LeaseResult> {
+    if (verb === "extend" && !this.sendsNewFields) item = withoutNewFields(item);
     const json = encodeItem(item);
     if (typeof json !== "string") return json;
     const lane = verb === "extend" && item.resumeState ? "state" : verb;
@@ -98,7 +124,14 @@ export class LeaseOperations {
     const isUrgent = verb === "extend" || verb === "release";
     const request = { method: "POST", path: `v1/leases/${verb}`, body: `{"${verb}s":[${items.join(",")}]}` } as const;
     const probe = { body: `{"${verb}s":[{"token":"probe"}]}`, isCostly: items.length === 1 && lane !== "extend" };
-    return (await this.#transport.send<{ results: LeaseResult[] }>({ ...request, isUrgent, signal, probe })).results;
+    try {
+      return (await this.#transport.send<{ results: LeaseResult[] }>({ ...request, isUrgent, signal, probe })).results;
+    } catch (error) {
+      if (verb !== "extend" || !isTooNew(error)) throw error;
+      // Splitting the batch would only multiply the rejections.
+      this.#newFieldsResumeAt = performance.now() + NEW_FIELDS_PAUSE_MS;
+      return items.map(() => TOO_NEW);
+    }
   }
 
   #createBatcher(lane: Lane): Batcher<LeaseResult> {

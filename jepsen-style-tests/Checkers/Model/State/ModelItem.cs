@@ -10,6 +10,9 @@ public sealed record ModelItem(LeaseToken Token)
     /// <summary>The result of an ack, the error of a nack, the progress of an extend or the reason of a release.</summary>
     public string? Text { get; init; }
 
+    /// <summary>For extends: the position of the progress among the reports of its lease, or null if it always applies.</summary>
+    public long? ProgressSequence { get; init; }
+
     /// <summary>For all calls but releases: the lines to add to the job's log.</summary>
     public IReadOnlyList<ModelLog.Line> Logs { get; init; } = [];
 

@@ -181,6 +181,8 @@ public sealed class ModelJob
     /// <summary>The highest sequence number with which the last lease has stored a resume state.</summary>
     public long ResumeSequence { get; set; }
 
+    public ModelLeaseWrites Writes { get; set; } = new();
+
     /// <summary>
     /// The dependencies that keep the job from running, each with the status of which the job was last notified.
     /// </summary>

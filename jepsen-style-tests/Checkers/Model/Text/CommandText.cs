@@ -502,6 +502,7 @@ internal static class CommandText
                 {
                     LeaseMs = extend.LeaseMs,
                     Text = ViewText.Text(extend.Progress),
+                    ProgressSequence = extend.ProgressSequence,
                     Logs = ModelLog.DecodeLines(extend.Logs),
                     Resume = ModelResume.Of(extend.Resume),
                 };

@@ -149,7 +149,7 @@ internal sealed partial class JobRun : IRunOwner, IDisposable
             _extending = extending;
             _reportedProgress = RunningJob.Progress; // If the call fails, the progress is sent with the next extension.
             IReadOnlyList<NewLogLine>? logs = _isStepSendingLogs ? null : RunningJob.Logs?.NextBatch();
-            return new Extend(RunningJob.Token, _duration, _reportedProgress) { Logs = logs };
+            return RunningJob.NewReport(_duration, _reportedProgress) with { Logs = logs };
         }
     }
 
@@ -204,13 +204,13 @@ internal sealed partial class JobRun : IRunOwner, IDisposable
 
     private async Task SendFinalStateAsync(CancellationToken cancellationToken)
     {
-        // An extension in flight carries older progress, which must not arrive last.
+        // An extension in flight carries older progress, which must not arrive last before cluster version 4.
         await _extending.WaitAsync(MaxExtensionWait, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(_keeper.CallTimeoutOf([this]));
         try
         {
-            var extend = new Extend(RunningJob.Token, _duration, RunningJob.Progress) { Logs = RunningJob.Logs?.NextBatch() };
+            Extend extend = RunningJob.NewReport(_duration, RunningJob.Progress) with { Logs = RunningJob.Logs?.NextBatch() };
             LeaseResult result = await _client.Leases.ExtendAsync(extend, timeout.Token).ConfigureAwait(false);
             ReportIfInvalid(result);
             if (result.Status == LeaseStatus.Ok)

@@ -2,7 +2,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>One lease in an extend command: <c>[ slot, sequence, fence, leaseMs, progress|nil ; logs, resume ]</c>.</summary>
+/// <summary>
+/// One lease in an extend command: <c>[ slot, sequence, fence, leaseMs, progress|nil ; logs, resume, progressSequence ]</c>.
+/// </summary>
 public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
 {
     private const int RequiredFields = LeaseReference.FieldCount + 2;
@@ -12,6 +14,9 @@ public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
 
     /// <summary>The progress as JSON text, or empty if there is none.</summary>
     public ReadOnlySpan<byte> Progress;
+
+    /// <summary>The position of the progress among the reports of its lease, or null if it applies regardless of them.</summary>
+    public long? ProgressSequence;
 
     /// <summary>The lines to add to the job's log (see <see cref="LogLines"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> Logs;
@@ -33,6 +38,8 @@ public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
             writer.WriteRaw(Logs);
         if (record.BeginOptional(!Resume.IsEmpty))
             Resume.Write(writer);
+        if (record.BeginOptional(ProgressSequence is not null))
+            writer.WriteInt64(ProgressSequence!.Value);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out ExtendItem item)
@@ -45,6 +52,8 @@ public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
             && reader.TryReadBinaryOrNil(JobLimits.MaxProgressBytes, out item.Progress)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out item.Logs))
             && (reader.TryReadAbsent(ref rest) || ResumeWrite.TryRead(ref reader, out item.Resume))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64OrNil(out item.ProgressSequence))
+            && item.ProgressSequence is null or >= 0
             && reader.TryEndRecord(rest);
     }
 }

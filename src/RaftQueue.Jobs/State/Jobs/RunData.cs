@@ -17,7 +17,7 @@ internal sealed class RunData(BlobStore blobs)
 {
     private const int MaxIntegerBytes = 10;
     private const int ReferenceBytes = 1 + (2 * sizeof(ulong));
-    private const int HeaderBytes = ReferenceBytes + 1 + (8 * MaxIntegerBytes);
+    private const int HeaderBytes = ReferenceBytes + 1 + (9 * MaxIntegerBytes);
 
     // The first byte holds the attempt count and flags for whether Log, ExpiresAt, StartedAt and LeaseKey are set.
     private const byte CountMask = 0x0f;
@@ -26,6 +26,7 @@ internal sealed class RunData(BlobStore blobs)
     private const byte HasExpiry = 1 << 5;
     private const byte HasStarted = 1 << 6;
     private const byte HasLeaseKey = 1 << 7;
+    private const byte HasProgressSequence = 1 << 7; // in the count that follows the resume fields
     private const byte HasRepeats = 1 << 3; // in the outcome of an attempt
     private const int AttemptBytes = 1 + (6 * MaxIntegerBytes);
     private const uint MaxRepeats = int.MaxValue - 1;
@@ -39,6 +40,7 @@ internal sealed class RunData(BlobStore blobs)
     private ByteRange _progress;
     private ByteRange _result;
     private bool _hasStarted;
+    private long _progressSequence; // The highest of the last lease, or 0 if there was none.
 
     /// <summary>The start of the last attempt in Unix milliseconds, or 0 if there was none.</summary>
     public long StartedAt => _hasStarted ? _attempts[AttemptCount - 1].StartedAt : 0;
@@ -137,6 +139,7 @@ internal sealed class RunData(BlobStore blobs)
         Log = default;
         ResumeState = default;
         ResumeSequence = 0;
+        _progressSequence = 0;
         ClearFailureResets();
         AttemptCount = 0;
         _progress = default;
@@ -192,6 +195,7 @@ internal sealed class RunData(BlobStore blobs)
         FinishedAt = 0;
         LeaseKey = leaseKey;
         ResumeSequence = 0;
+        _progressSequence = 0;
         _progress = default;
     }
 
@@ -275,6 +279,15 @@ internal sealed class RunData(BlobStore blobs)
 
     public void SetProgress(ReadOnlySpan<byte> progress) => _progress = Store(progress);
 
+    /// <summary>Stores a report of the current lease, unless a later report of that lease has overtaken it.</summary>
+    public void ReportProgress(ReadOnlySpan<byte> progress, long? sequence)
+    {
+        if (sequence < _progressSequence)
+            return;
+        _progressSequence = sequence ?? _progressSequence;
+        SetProgress(progress);
+    }
+
     public void SetResult(ReadOnlySpan<byte> result) => _result = Store(result);
 
     /// <summary>
@@ -323,7 +336,10 @@ internal sealed class RunData(BlobStore blobs)
             ResumeSequence = (long)reader.ReadVarInt();
             ForgivenAttempts = (uint)reader.ReadVarInt();
             FailureResets = (int)reader.ReadVarInt();
-            AttemptCount = reader.Read();
+            byte count = reader.Read();
+            AttemptCount = count & CountMask;
+            if ((count & HasProgressSequence) != 0)
+                _progressSequence = (long)reader.ReadVarInt();
         }
 
         if ((bytes[0] & HasLeaseKey) != 0)
@@ -372,14 +388,10 @@ internal sealed class RunData(BlobStore blobs)
             writer.WriteLittleEndian(Log.Value);
         }
 
-        if (!ResumeState.IsNone || ResumeSequence != 0 || ForgivenAttempts != 0)
+        if (!ResumeState.IsNone || ResumeSequence != 0 || ForgivenAttempts != 0 || _progressSequence != 0)
         {
             bytes[0] |= HasResumeFields;
-            writer.WriteLittleEndian(ResumeState.Value);
-            writer.WriteVarInt((ulong)ResumeSequence);
-            writer.WriteVarInt(ForgivenAttempts);
-            writer.WriteVarInt((ulong)FailureResets);
-            writer.Add((byte)AttemptCount);
+            EncodeResumeFields(ref writer);
         }
 
         if (LeaseKey != 0)
@@ -418,6 +430,17 @@ internal sealed class RunData(BlobStore blobs)
         writer.Write(Bytes(_progress));
         writer.Write(Bytes(_result));
         return bytes[..writer.WrittenCount];
+    }
+
+    private void EncodeResumeFields(ref SpanWriter<byte> writer)
+    {
+        writer.WriteLittleEndian(ResumeState.Value);
+        writer.WriteVarInt((ulong)ResumeSequence);
+        writer.WriteVarInt(ForgivenAttempts);
+        writer.WriteVarInt((ulong)FailureResets);
+        writer.Add((byte)(AttemptCount | (_progressSequence == 0 ? 0 : HasProgressSequence)));
+        if (_progressSequence != 0)
+            writer.WriteVarInt((ulong)_progressSequence);
     }
 
     /// <summary>

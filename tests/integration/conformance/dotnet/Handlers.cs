@@ -8,6 +8,7 @@ namespace RaftQueue.Conformance;
 internal sealed record Script(
     string Name,
     JsonElement? Progress = null,
+    JsonElement? FinalProgress = null,
     string? Log = null,
     string? Gate = null,
     bool Starve = false,
@@ -102,6 +103,8 @@ internal abstract class ScriptHandler(string name, ILogger logger) : IJobHandler
                 throw;
         }
 
+        if (job.FinalProgress is { } finalProgress)
+            context.Progress = JsonText.From(finalProgress);
         foreach (string queue in job.Then ?? [])
             context.Then(queue, new { job.Name, context.Fence });
         if (job.ThenBytes is { } thenBytes)

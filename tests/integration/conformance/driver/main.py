@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
 import batch_scenarios
+import extension_scenarios
 import handler_scenarios
 import message_scenarios
 import ordered_outcome_scenarios
@@ -43,6 +44,7 @@ SCENARIOS = [
     *prefetch_scenarios.SCENARIOS,
     *batch_scenarios.SCENARIOS,
     *handler_scenarios.SCENARIOS,
+    *extension_scenarios.SCENARIOS,
     *response_scenarios.SCENARIOS,
     *examples.SCENARIOS,
     *from_step.SCENARIOS,
@@ -52,6 +54,7 @@ SINCE_VERSION_3 += receive_scenarios.SCENARIOS
 SINCE_VERSION_4 = (
     ordered_outcome_scenarios.SINCE_VERSION_4 + ordered_scenarios.SINCE_VERSION_4 + receive_scenarios.SINCE_VERSION_4
 )
+SINCE_VERSION_4 += extension_scenarios.SINCE_VERSION_4
 WITH_EARLIER_WORKERS = [message_scenarios.earlier_worker_leaves_a_receiving_job, message_scenarios.wait_of_an_earlier_worker_ends]
 BEFORE_VERSION_3 = ordered_scenarios.BEFORE_VERSION_3 + message_scenarios.BEFORE_VERSION_3
 

@@ -120,6 +120,8 @@ def starve(job):
 
 
 def finish(job):
+    if "finalProgress" in job.payload:
+        job.set_progress(job.payload["finalProgress"])
     for queue in job.payload.get("then", []):
         job.then(queue, {"name": job.payload["name"], "fence": job.fence})
     if "thenBytes" in job.payload:

@@ -63,6 +63,7 @@ async function handle(handler, job) {
     freeThreads?.();
   }
 
+  if (payload.finalProgress) job.setProgress(payload.finalProgress);
   for (const queue of payload.then ?? []) job.followUp(queue, { payload: { name: payload.name, fence } });
   if (payload.thenBytes) job.followUp(job.queue, { payload: "x".repeat(payload.thenBytes) });
   switch (payload.outcome) {

@@ -28,6 +28,7 @@ class LeaseKeeper:
     """Precedes the first outcome of a job in an ordered batch, and returns its result if it need not be sent any more."""
 
     _stored_sequence = 0
+    _reports = 0
     _is_state_rejected = False
     _may_only_finish = False
     _is_sending_logs = False
@@ -167,6 +168,9 @@ class LeaseKeeper:
         job, progress, sent_at = self._job, self._job._progress, time.monotonic()
         item = {"token": self._token, "leaseMs": round(self.duration_seconds * 1000)}
         report = dict(progress) if self.has_unsent_progress else {}
+        if report.get("progress") is not None:
+            self._reports += 1
+            report["progressSequence"] = self._reports
         if logs:
             report["logs"] = logs
         try:
@@ -243,7 +247,8 @@ class LeaseKeeper:
             return result
         if "progress" in item:
             logger.warning("The progress of job %s was rejected: %s", self._job.id, result.get("detail"))
-            return await self._send_extension({name: value for name, value in item.items() if name != "progress"})
+            rest = {name: value for name, value in item.items() if name not in ("progress", "progressSequence")}
+            return await self._send_extension(rest)
         if "resumeState" in item and (resumable := self._job._resumable):
             self._is_state_rejected = True
             resumable.failure = resumable.failure or rejection_error("The resume state was rejected", result)

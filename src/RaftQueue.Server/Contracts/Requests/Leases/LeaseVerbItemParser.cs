@@ -11,7 +11,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
     /// </summary>
     private const int MaxTokenBytes = 256;
 
-    private const long MaxResumeSequence = (1L << 53) - 1; // The largest integer that every JSON library represents exactly.
+    private const long MaxSequence = (1L << 53) - 1; // The largest integer that every JSON library represents exactly.
 
     private static readonly TextExemptions Diagnostics = new("/logs", "/error", "/reason", "/then/*/error");
 
@@ -30,7 +30,16 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             "resumeSequence",
             "progressed"
         ),
-        [LeaseVerb.Extend] = new("token", "leaseMs", "progress", "logs", "resumeState", "resumeSequence", "progressed"),
+        [LeaseVerb.Extend] = new(
+            "token",
+            "leaseMs",
+            "progress",
+            "progressSequence",
+            "logs",
+            "resumeState",
+            "resumeSequence",
+            "progressed"
+        ),
         [LeaseVerb.Release] = new(
             "token",
             "delayMs",
@@ -171,7 +180,10 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
                 draft.Update.Resume.State = ReadJson(ref reader, ref draft.Rejection, name, JobLimits.MaxResumeStateBytes);
                 break;
             case "resumeSequence":
-                draft.Update.Resume.Sequence = FieldReading.Integer(ref reader, _values, name, 0, MaxResumeSequence);
+                draft.Update.Resume.Sequence = FieldReading.Integer(ref reader, _values, name, 0, MaxSequence);
+                break;
+            case "progressSequence":
+                draft.Update.ProgressSequence = FieldReading.Integer(ref reader, _values, name, 0, MaxSequence);
                 break;
             case "error" or "reason":
                 if (FieldReading.TryTakeDiagnostic(ref reader, _errors, name, out ReadOnlySpan<byte> error))
@@ -236,7 +248,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             return null;
         return name switch
         {
-            "delayMs" or "leaseMs" or "priority" or "resumeSequence" when kind != ValueKind.Number => "Must be an integer.",
+            "delayMs" or "leaseMs" or "priority" or "resumeSequence" or "progressSequence" when kind != ValueKind.Number =>
+                "Must be an integer.",
             "runAt" or "token" or "error" or "reason" or "payloadBase64" or "contentType" when kind != ValueKind.String =>
                 "Must be a string.",
             "result"
@@ -286,6 +299,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
 
     private void ValidateItem(ref Draft draft)
     {
+        if (draft.Update is { ProgressSequence: not null, Json.IsEmpty: true })
+            _values.Add("progressSequence", "Is only allowed with progress.");
         if (draft.Update.Resume is { Sequence: not null, IsEmpty: true })
             _values.Add("resumeSequence", "Is only allowed with resumeState.");
         if (draft.Update.Resume is { Progressed: true, IsEmpty: true })

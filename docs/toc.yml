@@ -212,3 +212,4 @@
         - href: decisions/0050-shards-apply-in-parallel.md
         - href: decisions/0051-messages-to-a-job.md
         - href: decisions/0052-trees.md
+        - href: decisions/0053-steps-send-patches.md

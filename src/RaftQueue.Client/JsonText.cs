@@ -211,7 +211,8 @@ public readonly record struct JsonText
             ? JsonSerializer.Deserialize(utf8.Bytes, jsonTypeInfo)
             : JsonSerializer.Deserialize(Text, jsonTypeInfo);
 
-    public bool Equals(JsonText other) => string.Equals(Text, other.Text, StringComparison.Ordinal);
+    public bool Equals(JsonText other) =>
+        ReferenceEquals(_text, other._text) || string.Equals(Text, other.Text, StringComparison.Ordinal);
 
     public override int GetHashCode() => StringComparer.Ordinal.GetHashCode(Text);
 

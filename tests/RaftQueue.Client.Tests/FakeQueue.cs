@@ -115,13 +115,10 @@ internal sealed class FakeQueue
                 }
 
                 _calls.Add((verb, item));
-                results.Add(
-                    (verb == "extend" ? ExtendReply : """{"token":"TOKEN","status":"ok"}""").Replace(
-                        "TOKEN",
-                        token,
-                        StringComparison.Ordinal
-                    )
-                );
+                string reply = verb == "extend" ? ExtendReply : """{"token":"TOKEN","status":"ok"}""";
+                if (item.TryGetProperty("resumePatch", out _) && reply.Contains("\"ok\"", StringComparison.Ordinal))
+                    reply = $$"""{{reply[..^1]}},"resumeSequence":{{item.GetProperty("resumeSequence")}}}""";
+                results.Add(reply.Replace("TOKEN", token, StringComparison.Ordinal));
             }
         }
 

@@ -2,15 +2,18 @@
 # Compares the working tree with an earlier commit: startup, memory, throughput when cold and when warm, and the .NET client.
 # The two builds take turns in every round, because the speed of a machine drifts. Prints each round, then a table of medians.
 #
-# Usage: compare-commit.sh [COMMIT [ROUNDS]], by default dc2a6432 (the last commit that shipped with a JIT compiler) and 3 rounds.
+# Usage: compare-commit.sh [COMMIT [ROUNDS [steps]]], by default dc2a6432 (the last commit that shipped with a JIT compiler) and 3
+# rounds. With `steps`, it measures steps instead, which needs python3-aiohttp and a COMMIT from 1.0.0 on.
 # The working tree's `raftqueue bench` generates the load for both builds. RAFTQUEUE_EARLIER names a directory with a build of
 # COMMIT, which saves building it. Takes about 10 minutes after the builds, and uses ports 26100 to 27300 on 127.0.0.1.
 cd "$(dirname "$0")/../.." || exit 1
 . tests/scripts/suite.sh
 commit="${1:-dc2a6432}"
 rounds="${2:-3}"
+subject="${3:-}"
 warm_up_seconds=40 # the JIT compiler needs this long on two cores
 declare -A port=([earlier]=26100 [current]=26200) cluster=()
+[[ $subject =~ ^(steps)?$ ]] || abort "the third argument is 'steps'"
 
 clean_up() { for build in "${!cluster[@]}"; do stop "$build"; done; }
 
@@ -21,18 +24,19 @@ build_programs() {
   else
     dotnet publish "$scratch/source/src/RaftQueue" -c Release -v q -nologo -o "$scratch/earlier"
   fi || return 1
+  tests/scripts/publish.sh "$scratch/current" || return 1
+  [ "$subject" != steps ] || return 0
   # The same workload is compiled against each commit's client.
   dotnet publish tests/benchmarks/lifecycle -c Release -v q -nologo -o "$scratch/earlier-client" \
     --artifacts-path "$scratch/artifacts" -p:ClientProject="$scratch/source/src/RaftQueue.Client/RaftQueue.Client.csproj" &&
     dotnet publish tests/benchmarks/lifecycle -c Release -v q -nologo -o "$scratch/current-client" &&
-    dotnet publish tests/benchmarks/micro -c Release -v q -nologo -o "$scratch/micro" &&
-    tests/scripts/publish.sh "$scratch/current"
+    dotnet publish tests/benchmarks/micro -c Release -v q -nologo -o "$scratch/micro"
 }
 
-start() { # start BUILD
-  "$scratch/$1/raftqueue" dev --port "${port[$1]}" --data "$scratch/$1-data" >"$scratch/$1.log" 2>&1 &
+start() { # start BUILD [NODES]
+  "$scratch/$1/raftqueue" dev --nodes "${2:-3}" --port "${port[$1]}" --data "$scratch/$1-data" >"$scratch/$1.log" 2>&1 &
   cluster[$1]=$!
-  await 60 grep -qs "nodes ready" "$scratch/$1.log" || abort "three nodes start" "$scratch/$1.log"
+  await 60 grep -qsE "nodes? ready" "$scratch/$1.log" || abort "the nodes start" "$scratch/$1.log"
 }
 
 stop() { # stop BUILD
@@ -84,16 +88,44 @@ measure_client() { # measure_client BUILD
   record allocated "$1" "$(field allocatedBytesPerJob <"$scratch/client.json")"
 }
 
+measure_steps() { # measure_steps BUILD JOBS STEPS
+  local us kb source=.
+  [ "$1" = current ] || source="$scratch/source"
+  start "$1" 1
+  sync # the previous run's writes must not slow down this one
+  read -r us kb < <(PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$source/clients/python/src" /usr/bin/python3 \
+    tests/benchmarks/steps_load.py "http://127.0.0.1:${port[$1]}" "$scratch/$1-data" "$2" "$3" 2>"$scratch/bench.log")
+  record "time-$3" "$1" "$us"
+  record "log-$3" "$1" "$kb"
+  stop "$1"
+}
+
 median() { sort -g | sed -n "$(((rounds + 1) / 2))p"; }
 
 row() { # row MEASUREMENT TITLE
   local ratios
-  ratios="$(paste "$scratch/$1.current" "$scratch/$1.earlier" | awk '{ printf "%.2f\n", $1 / $2 }')"
+  ratios="$(paste "$scratch/$1.current" "$scratch/$1.earlier" | awk '{ printf "%.3f\n", $1 / $2 }')"
   printf '| %s | %.0f | %.0f | %s (%s) |\n' "$2" "$(median <"$scratch/$1.earlier")" "$(median <"$scratch/$1.current")" \
     "$(median <<<"$ratios")" "$(paste -sd ' ' <<<"$ratios")"
 }
 
+heading() { printf '\n| Measurement | %s | Working tree | Ratio (each round) |\n| --- | --- | --- | --- |\n' "$commit"; }
+
 build_programs >"$scratch/build.log" 2>&1 || abort "both builds succeed" "$scratch/build.log"
+if [ "$subject" = steps ]; then
+  for round in $(seq "$rounds"); do
+    for build in earlier current; do measure_steps "$build" 200 10; done
+  done
+  for round in $(seq "$rounds"); do
+    for build in earlier current; do measure_steps "$build" 1 800; done
+  done
+  heading
+  row log-800 "Log written for 800 steps of 1 KB (KB)"
+  row time-800 "Time for those steps (µs)"
+  row time-10 "Time for 10 steps (µs)"
+  rm -rf "$scratch"
+  exit
+fi
 for round in $(seq "$rounds"); do
   for build in earlier current; do measure_cold "$build"; done
 done
@@ -111,7 +143,7 @@ for round in $(seq "$rounds"); do
 done
 clean_up
 
-printf '\n| Measurement | %s | Working tree | Ratio (each round) |\n| --- | --- | --- | --- |\n' "$commit"
+heading
 row cold "Lifecycle in a new cluster's first five seconds, one job per request (jobs/s)"
 row start "CPU time of three nodes from start to ready (ms)"
 row idle "Resident memory of an idle node (MiB)"

@@ -10,11 +10,28 @@ namespace RaftQueue.Checkers;
 /// <param name="Progressed">Whether the write resets the job's failures.</param>
 public sealed record RequestedResume(string? State, long? Sequence = null, bool Progressed = false)
 {
+    /// <summary>For a patch, the write that it extends. <see cref="State"/> is then what the patch is meant to produce.</summary>
+    public RequestedResume? Base { get; init; }
+
     /// <summary>Formats a state that is given as JSON text, and shortens a long one. Returns null if the text is empty.</summary>
     public static string? Text(ReadOnlySpan<byte> json) => json.IsEmpty ? null : ViewText.PayloadText(PayloadKind.Bytes, json);
 
     public static RequestedResume? Of(ModelItem? item) =>
-        item?.Resume is (string state, var sequence, bool progressed)
-            ? new RequestedResume(Text(Encoding.UTF8.GetBytes(state)), sequence, progressed)
-            : null;
+        item switch
+        {
+            { Resume: (string state, var sequence, bool progressed) } => new(
+                Text(Encoding.UTF8.GetBytes(state)),
+                sequence,
+                progressed
+            ),
+            { Patch: { } patch } => OfStep(item.Token.Fence, patch.Sequence) with
+            {
+                Progressed = patch.Progressed,
+                Base = OfStep(item.Token.Fence, patch.BaseSequence),
+            },
+            _ => null,
+        };
+
+    private static RequestedResume OfStep(ulong fence, long step) =>
+        new(Text(Encoding.UTF8.GetBytes(StepStates.After(fence, step))), step);
 }

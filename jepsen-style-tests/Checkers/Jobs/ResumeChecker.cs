@@ -10,7 +10,7 @@ namespace RaftQueue.Checkers;
 /// <remarks>
 /// A write without a response counts if the log shows that it was accepted. An ack, a reschedule, a new payload and an explicit
 /// change clear the state, and a retry can replace it. Everything else keeps it, and a moved job or a dead letter starts
-/// with the state of its origin.
+/// with the state of its origin. A patch produces the state that its client meant if its base is stored, and otherwise nothing.
 /// </remarks>
 public static class ResumeChecker
 {
@@ -50,6 +50,8 @@ public static class ResumeChecker
         foreach (Operation call in record.CallsByJob[job].TakeWhile(call => call.Place.CompareTo(place) < 0))
         {
             if (WriteOf(record, job, call) is not { } write)
+                continue;
+            if (write.Base is { } wanted && !stored.IsFrom(wanted))
                 continue;
             if (write.Sequence is { } sequence)
             {
@@ -95,5 +97,10 @@ public static class ResumeChecker
             _ => call.Resume,
         };
 
-    private readonly record struct Stored(string? State, Operation? Call, bool MayBeCleared);
+    private readonly record struct Stored(string? State, Operation? Call, bool MayBeCleared)
+    {
+        /// <summary>A change that precedes an accepted patch also precedes the job's copy, so it has cleared the state.</summary>
+        public bool IsFrom(RequestedResume write) =>
+            !MayBeCleared && (State, Call?.Resume?.Sequence) == (write.State, write.Sequence);
+    }
 }

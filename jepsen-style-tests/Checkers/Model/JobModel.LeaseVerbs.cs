@@ -94,16 +94,13 @@ public sealed partial class JobModel
                 job.Version++;
                 job.Progress = job.Writes.ProgressOf(item, Gates, Coverage) ?? job.Progress;
                 AppendLog(job, item, endsLease: false);
-                StoreResumeState(job, item.Resume);
+                StoreResumeState(job, item.Resume ?? job.Writes.Resolve(item.Patch, job.ResumeState, Coverage));
                 OnJobChanged(job);
             }
 
-            rows.Add(
-                live
-                    ? $"ExtendRow {{ Status = Ok, ExpiresAtMs = {job!.LeaseEnd}, RemainingMs = {job.LeaseEnd - Now}, "
-                        + $"CancelRequested = {job.CancelRequested} }}"
-                    : "ExtendRow { Status = LeaseLost, ExpiresAtMs = 0, RemainingMs = 0, CancelRequested = False }"
-            );
+            long? sequence = live && item.Patch is not null && Gates.HasResumePatches ? job!.ResumeSequence : null;
+            ExtendRow row = live ? new(LeaseVerbStatus.Ok, job!.LeaseEnd, job.LeaseEnd - Now, job.CancelRequested) : default;
+            rows.Add((row with { Status = Last.Statuses[^1], ResumeSequence = sequence }).ToString());
         }
 
         return Accept(key, Rows(rows), isRepeatable: true);

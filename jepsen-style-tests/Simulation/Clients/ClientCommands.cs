@@ -101,6 +101,7 @@ internal static class ClientCommands
                     LeaseMs = item.LeaseMs,
                     Progress = Utf8(item.Text),
                     ProgressSequence = item.ProgressSequence,
+                    Patch = ModelPatch.Encode(item.Patch),
                     Resume = resume,
                 }.Write(writer);
                 break;

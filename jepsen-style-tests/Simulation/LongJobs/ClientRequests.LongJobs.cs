@@ -26,7 +26,9 @@ internal sealed partial class ClientRequests
 
     /// <summary>Uses a recent lease without taking it, so that several clients write its resume state in any order.</summary>
     private ClientCall ContinueWork(Grant grant) =>
-        OnLeases(OnLongLeases[(int)_random.NextBelow(OnLongLeases.Length)], [grant], OneIn(4) ? OwnKey : null);
+        shared.LongJobs.Steps.TakeRunning() is { } running
+            ? OnLeases(OperationKind.Extend, [running], key: null)
+            : OnLeases(OnLongLeases[(int)_random.NextBelow(OnLongLeases.Length)], [grant], OneIn(4) ? OwnKey : null);
 
     /// <summary>Adds a resume state, follow-up jobs that refer to each other, or a wait to a call on a lease.</summary>
     private ModelItem WithLongJob(OperationKind kind, ModelItem item, Grant grant, int position)
@@ -36,6 +38,10 @@ internal sealed partial class ClientRequests
             {
                 Resume = new ModelResume(ResumeState(position), OneIn(4) ? null : _random.NextBelow(5), OneIn(2)),
             };
+        // Like an endpoint, a client sends a patch only once the shard has its version.
+        bool hasPatches = _node.Node!.ClusterVersionOf(grant.Job.Shard) >= VersionGates.ResumePatchVersion;
+        if (kind == OperationKind.Extend && item.Resume is not null && hasPatches && grant.Job.Sequence % 3 > 0)
+            return shared.LongJobs.Steps.Next(grant, item, new SplitMix64((ulong)((8L * _step.Number) + position)));
         if (kind == OperationKind.Release && (_step.Kind == StepKind.Wait || OneIn(4)))
             return WithWait(item, grant, position);
         return kind != OperationKind.Extend && OneIn(6) ? item with { FollowUps = FanOut(grant, position) } : item;

@@ -10,6 +10,8 @@ internal sealed class KnownLongJobs
     private readonly List<JobId> _external = [];
     private readonly Dictionary<JobId, Grant> _groupedAncestors = [];
 
+    public StepWrites Steps { get; } = new();
+
     public bool HasExternalJobs => _external.Count > 0;
 
     public void Learn(Operation call)

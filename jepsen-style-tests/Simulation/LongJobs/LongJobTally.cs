@@ -16,6 +16,8 @@ internal static class LongJobTally
             yield break;
         if (call is { Resume: not null, IsOnLease: true })
             yield return $"resume states {call.Status}";
+        if (call is { Resume.Base: not null })
+            yield return $"resume patches {call.Status}";
         if (call is { Resume: not null, Kind: OperationKind.Retry })
             yield return "retries that replace the resume state";
         if (call.DependsOn.Count > 0)
@@ -24,6 +26,8 @@ internal static class LongJobTally
         {
             if (grant.ResumeState is not null)
                 yield return "leases with a resume state";
+            if (grant.ResumeState?.Contains("\"k2\"", StringComparison.Ordinal) == true)
+                yield return "leases with the state of several steps";
         }
 
         if (call.Prefetch > 0)

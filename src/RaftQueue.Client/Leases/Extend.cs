@@ -29,6 +29,13 @@ public sealed record Extend(
     /// </summary>
     public bool? Progressed { get; init; }
 
+    /// <summary>A JSON Patch that replaces <see cref="ResumeState"/>. It applies to the write <see cref="ResumeBase"/>.</summary>
+    [JsonInclude]
+    internal JsonText? ResumePatch { get; init; }
+
+    [JsonInclude]
+    internal long? ResumeBase { get; init; }
+
     /// <summary>Orders the reports of one lease. The server rejects a number without a report.</summary>
     [JsonInclude]
     internal long? ProgressSequence

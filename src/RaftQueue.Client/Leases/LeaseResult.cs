@@ -79,6 +79,14 @@ public sealed record LeaseResult
     /// </summary>
     public bool MayFinish { get; init; }
 
+    /// <summary>For an extend with a patch, the highest sequence that the lease has stored.</summary>
+    [JsonInclude]
+    internal long? ResumeSequence
+    {
+        get => _rare.ResumeSequence;
+        init => _rare = (value ?? ResumeSequence) is null ? _rare : _rare with { ResumeSequence = value };
+    }
+
     /// <summary>
     /// Whether the token lacks a permission. A shard rejects all its items of a request together, so the cause may be another
     /// item.
@@ -100,5 +108,6 @@ public sealed record LeaseResult
         public DateTimeOffset? ExpiresAt { get; init; }
         public TimeSpan? Remaining { get; init; }
         public TimeSpan? RetryAfter { get; init; }
+        public long? ResumeSequence { get; init; }
     }
 }

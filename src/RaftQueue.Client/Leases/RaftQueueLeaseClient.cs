@@ -57,7 +57,8 @@ public sealed class RaftQueueLeaseClient : IDisposable
             options,
             "extend",
             extends => new LeaseItems { Extends = [.. extends.Select(NewExtendFields.Adapt)] },
-            extend => (extend.Progress?.Text.Length ?? 0) + CountBytes(extend.ResumeState) + Length(extend.Logs),
+            extend =>
+                (extend.Progress?.Text.Length ?? 0) + CountBytes(extend.ResumeState ?? extend.ResumePatch) + Length(extend.Logs),
             NewExtendFields
         );
         _writeState = _extend.WithOwnBatches();
@@ -126,7 +127,7 @@ public sealed class RaftQueueLeaseClient : IDisposable
 
     /// <summary>Extends a lease.</summary>
     public Task<LeaseResult> ExtendAsync(Extend extend, CancellationToken cancellationToken = default) =>
-        (extend.ResumeState is null ? _extend : _writeState).SendAsync(extend, cancellationToken);
+        ((extend.ResumeState ?? extend.ResumePatch) is null ? _extend : _writeState).SendAsync(extend, cancellationToken);
 
     /// <summary>Extends several leases.</summary>
     public Task<IReadOnlyList<LeaseResult>> ExtendAsync(

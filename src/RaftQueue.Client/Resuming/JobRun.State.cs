@@ -71,28 +71,32 @@ internal sealed partial class JobRun
     private Task<bool> JoinWriteAsync(bool withLogs)
     {
         lock (_lock)
-            return _writing is { IsCompleted: false } ? _writing : _writing = Task.Run(() => WriteAsync(withLogs));
+            return _writing is { IsCompleted: false }
+                ? _writing
+                : _writing = Task.Run(() => WriteAsync(withLogs, _client.Leases.NewExtendFields.AreAccepted));
     }
 
-    private async Task<bool> WriteAsync(bool withLogs)
+    /// <summary>A patch that the cluster does not apply is followed by the whole state. Only that can be rejected.</summary>
+    private async Task<bool> WriteAsync(bool withLogs, bool mayPatch)
     {
         UnsentState state = RunningJob.State!;
-        if (_isHandled || state.Next() is not var (json, sequence, progressed))
+        if (_isHandled || state.NextWrite(new Extend(RunningJob.Token, _duration), mayPatch) is not var (extend, document))
             return false;
-        var extend = new Extend(RunningJob.Token, _duration)
-        {
-            ResumeState = json,
-            ResumeSequence = sequence,
-            Progressed = progressed,
-        };
+        (long sequence, bool isPatch) = (extend.ResumeSequence!.Value, extend.ResumePatch is not null);
         try
         {
             LeaseResult result = await (
                 withLogs ? ExtendWithLogsAsync(extend, HandlerToken) : _client.Leases.ExtendAsync(extend, HandlerToken)
             ).ConfigureAwait(false);
-            OnStateSent(state, sequence, result);
+            if (isPatch && result.Status is LeaseStatus.Ok or LeaseStatus.Invalid && (result.ResumeSequence ?? 0) < sequence)
+                return await WriteAsync(withLogs, mayPatch: false).ConfigureAwait(false);
+            OnStateSent(state, sequence, document, result);
             if (result.Status == LeaseStatus.Ok || result.MayFinish)
                 return result.MayFinish;
+        }
+        catch (RaftQueueException exception) when (isPatch && exception.ShouldSplitIdempotentItems)
+        {
+            return await WriteAsync(withLogs, mayPatch: false).ConfigureAwait(false);
         }
         catch (RaftQueueException exception)
         {
@@ -135,7 +139,7 @@ internal sealed partial class JobRun
             RunningJob.Logs!.Confirm();
     }
 
-    private void OnStateSent(UnsentState state, long sequence, LeaseResult result)
+    private void OnStateSent(UnsentState state, long sequence, ResumeDocument? document, LeaseResult result)
     {
         if (result is { Status: LeaseStatus.LeaseLost, MayFinish: false })
         {
@@ -146,7 +150,7 @@ internal sealed partial class JobRun
         lock (_lock)
             CancelIfRequested(result);
         if (result.Status == LeaseStatus.Ok)
-            state.Confirm(sequence);
+            state.Confirm(sequence, document);
         if (result.Status != LeaseStatus.Invalid)
             return;
         state.Reject(new RaftQueueException(result.Code ?? "invalid_request", result.Detail ?? ""));

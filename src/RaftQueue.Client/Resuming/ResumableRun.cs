@@ -153,7 +153,7 @@ internal sealed partial class ResumableRun
     public long Change(ResumeDocument document)
     {
         _document = document;
-        return _running.GetOrCreateState().Set(document.ToJson, HasProgressed);
+        return _running.GetOrCreateState().Set(document.ToJson, HasProgressed, document);
     }
 
     /// <summary>Makes a change that determines the handler's branch, and is stored before any step of that branch runs.</summary>

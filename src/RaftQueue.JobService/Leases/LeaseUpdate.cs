@@ -48,6 +48,9 @@ public ref struct LeaseUpdate
     /// <summary>For an extend, nack or release, the job's new resume state.</summary>
     public ResumeWrite Resume;
 
+    /// <inheritdoc cref="ExtendItem.Patch"/>
+    public ResumePatch Patch;
+
     /// <summary>For a release, the <see cref="DependencyList"/> of the jobs to wait for. Empty if there are none.</summary>
     public ReadOnlySpan<byte> DependsOn;
 
@@ -92,6 +95,7 @@ public ref struct LeaseUpdate
                     LeaseMs = LeaseMs ?? 0,
                     Progress = Json,
                     ProgressSequence = ProgressSequence,
+                    Patch = Patch,
                     Resume = Resume,
                     Logs = Logs,
                 }.Write(writer);

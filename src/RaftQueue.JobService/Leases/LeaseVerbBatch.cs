@@ -45,6 +45,8 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
         UsesMessages |= update.AwaitMessage is not null || update.FirstUnread is not null;
         if (update.ProgressSequence is not null)
             GatedField = ("progressSequence", VersionGates.ProgressSequenceVersion);
+        if (!update.Patch.IsEmpty)
+            GatedField = ("resumePatch", VersionGates.ResumePatchVersion);
         int firstDependency = FollowUps?.Dependencies.Count ?? 0;
         if (!update.FollowUps.IsEmpty || !update.DependsOn.IsEmpty)
             (FollowUps ??= new FollowUpTargets()).Add(update.FollowUps, update.DependsOn);

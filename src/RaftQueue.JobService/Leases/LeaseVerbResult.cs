@@ -28,4 +28,7 @@ public readonly record struct LeaseVerbResult(
     /// For an extend of a lost lease, whether an ack still counts. Only <see cref="LeaseService.FinishForWorkerAsync"/> sets it.
     /// </summary>
     public bool MayFinish { get; init; }
+
+    /// <inheritdoc cref="Jobs.Views.ExtendRow.ResumeSequence"/>
+    public long? ResumeSequence { get; init; }
 }

@@ -109,7 +109,10 @@ public sealed class LeaseVerbResults
         if (Verb == LeaseVerb.Extend)
         {
             Invariant.That(ExtendRow.TryRead(ref body, out ExtendRow row), "a result row of an extend can be read");
-            return new LeaseVerbResult(StateOf(row.Status), ResultCode.Ok, row.ExpiresAtMs, row.RemainingMs, row.CancelRequested);
+            return new LeaseVerbResult(StateOf(row.Status), ResultCode.Ok, row.ExpiresAtMs, row.RemainingMs, row.CancelRequested)
+            {
+                ResumeSequence = row.ResumeSequence,
+            };
         }
 
         Invariant.That(LeaseVerbRow.TryRead(ref body, out LeaseVerbRow finished), "a result row of a token command can be read");

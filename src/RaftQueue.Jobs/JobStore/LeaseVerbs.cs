@@ -157,6 +157,8 @@ internal sealed class LeaseVerbs(
     {
         bool live = TryReinstate(item.Lease, LeaseEnd.None, out JobRecord job, out _);
         _entry.MixOutcome(live ? 1UL : 0);
+        bool hasPatch = live && !item.Patch.IsEmpty && _state.Gates.HasResumePatches;
+        long resumeSequence = 0;
         if (live)
         {
             long slot = item.Lease.Slot;
@@ -164,13 +166,16 @@ internal sealed class LeaseVerbs(
             job.Time = Math.Min(_entry.Now + item.LeaseMs, lifecycle.AttemptDeadline(job));
             _timers.Insert(TimerKind.LeaseEnd, job.Time, job.Sequence, slot);
             job.Version++;
-            if (!item.Progress.IsEmpty || !item.Logs.IsEmpty || !item.Resume.IsEmpty)
+            if (!item.Progress.IsEmpty || !item.Logs.IsEmpty || !item.Resume.IsEmpty || hasPatch)
             {
                 _jobs.Run.Load(job.Run);
                 if (!item.Progress.IsEmpty)
                     _jobs.Run.ReportProgress(item.Progress, _state.Gates.OrdersProgress ? item.ProgressSequence : null);
                 _logs.Append(job, item.Logs, endsLease: false);
                 _resumeStates.Apply(ref job, item.Resume);
+                if (hasPatch)
+                    _resumeStates.Apply(ref job, item.Patch);
+                resumeSequence = _jobs.Run.ResumeSequence;
                 lifecycle.SaveRun(ref job);
             }
 
@@ -179,11 +184,13 @@ internal sealed class LeaseVerbs(
 
         if (!_entry.NeedsResult)
             return;
-        writer.WriteRecordHeader(ExtendRow.RequiredFields);
+        RecordWriter row = writer.WriteRecordHeader(ExtendRow.RequiredFields);
         writer.WriteInt64((byte)(live ? LeaseVerbStatus.Ok : LeaseVerbStatus.LeaseLost));
         writer.WriteInt64(live ? job.Time : 0);
         writer.WriteInt64(live ? job.Time - _entry.Now : 0);
         writer.WriteBool(live && job.Has(JobFlags.CancelRequested));
+        if (row.BeginOptional(hasPatch))
+            writer.WriteInt64(resumeSequence);
     }
 
     private void Release(scoped in ReleaseItem item, in MessagePackWriter writer) => ReleaseLease(item, LeaseEnd.Release, writer);

@@ -1,3 +1,5 @@
+using RaftQueue.MessagePack;
+
 namespace RaftQueue.Jobs;
 
 /// <summary>
@@ -13,6 +15,7 @@ internal sealed class ResumeStates(ShardState state) : JobStorePart(state)
             return;
         _jobs.Run.ResumeSequence = write.Sequence ?? _jobs.Run.ResumeSequence;
         Set(write.State);
+        _jobs.Run.IsResumeStatePatchable = write.Sequence is not null && _state.Gates.HasResumePatches;
         if (ResetsFailures(job, write))
         {
             _jobs.Run.ForgivenAttempts = job.Attempt - 1;
@@ -24,6 +27,35 @@ internal sealed class ResumeStates(ShardState state) : JobStorePart(state)
         // Work has been done, so the job no longer expires, even if the expiry of this lease is undone later.
         _jobs.Run.ExpiresAt = 0;
         job.Set(JobFlags.HasBegun);
+    }
+
+    /// <summary>
+    /// Applies a patch of the job's current lease if the state is exactly that of its base, and the result is valid. Otherwise it
+    /// changes nothing, which is also right for a patch that is repeated or has been overtaken.
+    /// </summary>
+    public void Apply(ref JobRecord job, scoped in ResumePatch patch)
+    {
+        if (!_jobs.Run.IsResumeStatePatchable || patch.BaseSequence != _jobs.Run.ResumeSequence)
+            return;
+        int length = _jobs.Run.ResumeState.Length;
+        _entry.Work.AddParsed(length + patch.Operations.Length);
+        using var stored = new PooledBuffer(length);
+        _jobs.Blobs.Read(_jobs.Run.ResumeState, stored.GetSpan(length));
+        stored.Advance(length);
+        using var patched = new PooledBuffer(length + patch.Operations.Length);
+        if (
+            JsonPatch.TryApply(patch.Operations, stored.WrittenMemory, patched)
+            && patched.Length <= JobLimits.MaxResumeStateBytes
+        )
+            Apply(
+                ref job,
+                new ResumeWrite
+                {
+                    State = patched.WrittenSpan,
+                    Sequence = patch.Sequence,
+                    Progressed = patch.Progressed,
+                }
+            );
     }
 
     /// <summary>
@@ -57,6 +89,7 @@ internal sealed class ResumeStates(ShardState state) : JobStorePart(state)
 
     private void Set(ReadOnlySpan<byte> text)
     {
+        _jobs.Run.IsResumeStatePatchable = false;
         _jobs.FreeBlob(_jobs.Run.ResumeState);
         _jobs.Run.ResumeState = text.IsEmpty ? default : _jobs.Blobs.Write(text);
     }

@@ -14,6 +14,7 @@ public readonly record struct VersionGates(byte ClusterVersion)
     public const byte OrderedBatchSizeVersion = 4;
     public const byte MessageChoiceVersion = 4;
     public const byte ProgressSequenceVersion = 4;
+    public const byte ResumePatchVersion = 4;
 
     /// <summary>
     /// Whether later jobs can trigger a permit reservation even if they need as many limits as the waiting job.
@@ -67,6 +68,9 @@ public readonly record struct VersionGates(byte ClusterVersion)
 
     /// <summary>Whether an extend's progress is ignored if a later report of its lease has overtaken it.</summary>
     public bool OrdersProgress => ClusterVersion >= ProgressSequenceVersion;
+
+    /// <summary>Whether an extend can change the resume state with a <see cref="ResumePatch"/>.</summary>
+    public bool HasResumePatches => ClusterVersion >= ResumePatchVersion;
 
     /// <summary>Whether an entry has set the version.</summary>
     public bool HasVersion => ClusterVersion != ClusterVersions.None;

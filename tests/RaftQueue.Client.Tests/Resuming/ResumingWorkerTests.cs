@@ -101,13 +101,14 @@ public sealed class ResumingWorkerTests : IDisposable
         [
             .. _queue
                 .Calls("extend")
-                .Where(extend => extend.TryGetProperty("resumeState", out _))
-                .Select(extend => (extend.GetProperty("resumeSequence").GetInt64(), StateOf(extend))),
+                .Where(extend => extend.TryGetProperty("resumeSequence", out _))
+                .Select(extend => (extend.GetProperty("resumeSequence").GetInt64(), ContentOf(extend))),
         ];
-        Assert.Equal(
-            [(1, """{"cursors":{"line":1}}"""), (2, """{"steps":{"a":null},"cursors":{"line":1}}""")],
-            writes.Distinct()
-        );
+        const string Patch = """[{"op":"add","path":"/steps","value":{}},{"op":"add","path":"/steps/a","value":null}]""";
+        Assert.Equal([(1, """{"cursors":{"line":1}}"""), (2, Patch)], writes.Distinct());
+
+        static string ContentOf(JsonElement extend) =>
+            extend.TryGetProperty("resumePatch", out JsonElement patch) ? patch.GetRawText() : StateOf(extend);
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 
 namespace RaftQueue.Client.Tests;
 
@@ -40,6 +41,58 @@ public sealed class StateWriteTests
             return Task.WhenAll(Enumerable.Range(0, 100).Select(i => run.StepAsync($"s{i}", () => Task.CompletedTask)));
         });
         Assert.InRange(_queue.Calls("extend").Count, 1, 2);
+    }
+
+    [Fact]
+    public async Task AStepsRequestDoesNotGrowWithEarlierSteps()
+    {
+        await RunAsync(jobs: 1, TimeSpan.FromHours(1), async run =>
+        {
+            JobCursor<int> cursor = run.Cursor("row", 0);
+            for (int row = cursor.Value; row < 100; row++)
+            {
+                await run.StepAsync($"a/~{row}", () => Task.FromResult(new string('x', 100)));
+                cursor.Advance(row + 1);
+            }
+        });
+        IReadOnlyList<JsonElement> writes = _queue.Calls("extend");
+        Assert.InRange(writes.Count, 100, 200);
+        Assert.InRange(writes.Max(write => write.GetRawText().Length), 100, 700);
+    }
+
+    [Fact]
+    public void APatchHasTheChangesOfEverySection()
+    {
+        var before = new ResumeDocument
+        {
+            Steps = Section<JsonText>.Empty.With("a", new JsonText("1")),
+            Attempts = Section<int>.Empty.With("b", 1),
+            Order = Section<int>.Empty.With("a", 1).With("b", 2),
+            Contains = Section<string[]>.Empty.With("grown", ["x"]).With("changed", ["x"]),
+        };
+        ResumeDocument after = before with
+        {
+            Steps = before.Steps.With("~/", new JsonText("2")),
+            Attempts = before.Attempts.Without("b"),
+            Order = before.Order.Without("a"),
+            Sleeps = before.Sleeps.With("s", 3),
+            Contains = before.Contains.With("grown", ["x", "y"]).With("changed", ["z"]),
+        };
+        using var patch = JsonDocument.Parse(after.ToPatch(before).Text);
+        Assert.Equal(
+            [
+                "add /steps/~0~1 2",
+                "remove /attempts",
+                "remove /order/a",
+                "add /sleeps {}",
+                "add /sleeps/s 3",
+                "add /contains/grown/- y",
+                "add /contains/changed [\"z\"]",
+            ],
+            patch
+                .RootElement.EnumerateArray()
+                .Select(each => string.Join(' ', each.EnumerateObject().Select(field => field.Value)))
+        );
     }
 
     [Theory]

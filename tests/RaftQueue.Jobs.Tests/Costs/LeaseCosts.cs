@@ -28,6 +28,7 @@ internal static class LeaseCosts
             Bodies.Nack(WithLargeStates(s.Configure(Map("deadLetterQueue", "dead"))), dead: true)
         ),
         new(CommandType.Extend, "1,000 lines for a full log", AppendToFullLog),
+        new(CommandType.Extend, "1,000 patches of a state with 100,000 members", PatchLargeState),
         new(CommandType.Release, "100 waits with 10,000 references each", WaitForChildren),
         new(CommandType.Reschedule, "1,000 jobs during 64 scans for tags", s =>
             Bodies.Reschedule(Scan(s, s.Lease(Tagged(s))), delayMs: 1)
@@ -69,6 +70,20 @@ internal static class LeaseCosts
         return ItemBodies.Of(
             CommandType.Extend,
             s.Many(1_000, i => new ModelItem(token) { LeaseMs = DayMs, Logs = [new($"{i}")] })
+        );
+    }
+
+    private static byte[] PatchLargeState(CostScenario s)
+    {
+        var extend = new ModelItem(s.Lease(s.Enqueue(2, new()))[0]) { LeaseMs = DayMs };
+        string members = string.Join(',', Enumerable.Range(0, 100_000).Select(i => $"\"{i}\":0"));
+        s.Run(
+            CommandType.Extend,
+            ItemBodies.Of(CommandType.Extend, [extend with { Resume = new($"{{\"a\":{{{members}}}}}", Sequence: 0) }])
+        );
+        return ItemBodies.Of(
+            CommandType.Extend,
+            s.Many(1_000, i => extend with { Patch = new("""[{"op":"add","path":"/a/0","value":1}]""", i, i + 1) })
         );
     }
 

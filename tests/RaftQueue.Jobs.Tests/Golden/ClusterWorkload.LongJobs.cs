@@ -54,6 +54,50 @@ internal sealed partial class ClusterWorkload
         }
     }
 
+    /// <summary>Records how a patch treats whitespace, escapes and the limit, which must be the same on every node.</summary>
+    private void PatchStates()
+    {
+        if (cluster.StoreOf(0).ClusterVersion < VersionGates.ResumePatchVersion)
+            return;
+        string queue = QueueOf(0, "patched");
+        cluster.Enqueue(queue, new PlainJob());
+        var extend = new ModelItem(cluster.Lease(queue, 1)[0]) { LeaseMs = 60_000 };
+        ModelItem[] writes =
+        [
+            extend with
+            {
+                Resume = new("""{ "\u0061": { "b": [ 1.0 ] }, "c": { "d": 1, "d": 2 } }""", Sequence: 1),
+            },
+            extend with
+            {
+                Patch = new("""[{"op":"add","path":"/a/b/-","value":{ "\u00e9": 1e2 }}]""", 1, 2),
+            },
+            extend with
+            {
+                Patch = new("""[{"op":"add","path":"/\n\"\u00e9~0~1","value":null}]""", 2, 3),
+            },
+            extend with
+            {
+                Patch = new("""[{"op":"remove","path":"/c/d"}]""", 3, 4),
+            },
+            extend with
+            {
+                Patch = new($$"""[{"op":"add","path":"/e","value":{{new string('1', 600_000)}}}]""", 3, 4),
+            },
+            extend with
+            {
+                Patch = new($$"""[{"op":"add","path":"/f","value":{{new string('1', 600_000)}}}]""", 4, 5),
+            },
+            extend with
+            {
+                Patch = new("""[{"op":"remove","path":"/e"}]""", 4, 5),
+                Text = "1",
+                ProgressSequence = 1,
+            },
+        ];
+        cluster.Run(queue, CommandType.Extend, ItemBodies.Of(CommandType.Extend, writes));
+    }
+
     /// <summary>Retries a dead job with the largest state, and again with a small one after it has succeeded.</summary>
     private void RetryWithStates()
     {

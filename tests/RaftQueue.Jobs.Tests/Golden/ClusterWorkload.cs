@@ -55,6 +55,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.ExhaustQuotas();
         workload.UseAccessTokens();
         workload.UseLongJobs();
+        workload.PatchStates();
         workload.UseMessages();
         workload.SucceedWithUnreadMessages();
         workload.RunAround(trafficSteps: 700, () =>

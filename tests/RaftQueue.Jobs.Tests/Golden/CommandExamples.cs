@@ -99,6 +99,10 @@ internal static class CommandExamples
                     ),
                 ]
             ),
+            (
+                CommandType.Extend,
+                [ItemBodies.Of(CommandType.Extend, [new(Tokens[0]) { LeaseMs = 1, Patch = new("[]", 2, 3, Progressed: true) }])]
+            ),
             (CommandType.Change, [Bodies.Change(Id, ChangedFields.Payload, new PlainJob(), messages: MessageChoice.Delete)]),
         ];
 

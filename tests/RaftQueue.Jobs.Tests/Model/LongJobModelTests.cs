@@ -27,6 +27,7 @@ public sealed class LongJobModelTests
         .. Each("waits {0}", "that gave up a group slot", "for the group of an ancestor"),
         "resume states that reset failures",
         "resume states of a retry",
+        .. Each("resume patches {0}", "that applied", "without a target", "of another base"),
         "progress reports that a later one had overtaken",
         .. Each("waits {0}", "in a group", "that freed permits", "of a late release", "after an earlier wait"),
         .. Each("waits {0}", "dropped by a reschedule", "of jobs whose cancellation was requested"),

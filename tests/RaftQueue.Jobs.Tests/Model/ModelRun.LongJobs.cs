@@ -71,6 +71,8 @@ public sealed partial class ModelRun
             Call(CommandType.Extend, [item with { LeaseMs = 2_000, Resume = Resume(choices) }]);
         if (_model.Gates.OrdersProgress)
             ReportInAnyOrder(item with { LeaseMs = 2_000 }, choices);
+        if (_model.Gates.HasResumePatches && choices.OneIn(2))
+            PatchInAnyOrder(item with { LeaseMs = 2_000 }, choices);
         switch (choices.Below(8))
         {
             case 0 or 1:
@@ -96,6 +98,23 @@ public sealed partial class ModelRun
     {
         for (int i = choices.Below(4); i > 0; i--)
             Call(CommandType.Extend, [extend with { Text = $"{i}", ProgressSequence = choices.Of<long?>(null, 0, 1, 2, 300) }]);
+    }
+
+    private void PatchInAnyOrder(ModelItem extend, Choices choices)
+    {
+        ulong fence = extend.Token.Fence;
+        if (!choices.OneIn(4))
+            Call(CommandType.Extend, [extend with { Resume = new(StepStates.After(fence, 1), Sequence: 1) }]);
+        for (int step = 2, last = 2 + choices.Below(4); step <= last; step++)
+        {
+            if (choices.OneIn(8))
+                Call(
+                    CommandType.Extend,
+                    [extend with { Resume = Resume(choices) with { Sequence = choices.Of<long?>(null, step - 1) } }]
+                );
+            ModelPatch patch = StepStates.PatchOf(fence, choices.OneIn(4) ? 2 + choices.Below(4) : step, choices.OneIn(2));
+            Call(CommandType.Extend, [extend with { Patch = patch }]);
+        }
     }
 
     /// <summary>Releases a job that waits for its follow-ups and for existing jobs, which are usually external.</summary>

@@ -73,6 +73,7 @@ public static class ItemBodies
             LeaseMs = item.LeaseMs,
             Progress = Utf8(item.Text),
             ProgressSequence = item.ProgressSequence,
+            Patch = ModelPatch.Encode(item.Patch),
             Logs = ModelLog.Encode(item.Logs),
             Resume = ModelResume.Encode(item.Resume),
         };

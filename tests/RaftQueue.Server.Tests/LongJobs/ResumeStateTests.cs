@@ -23,6 +23,39 @@ public sealed class ResumeStateTests
         });
 
     [Fact]
+    public Task APatchAppliesToItsBaseAndReportsTheStoredSequence() => LongJobNode.RunAsync(1, node =>
+        {
+            string id = node.Enqueue("$a");
+            node.Accepted("nack", node.Lease("$a"), "'delayMs':0");
+            JsonNode? job = node.Lease("$a");
+            Assert.Null(node.Call("extend", job, "'leaseMs':9000,'resumeState':{'a':1},'resumeSequence':1")["resumeSequence"]);
+            node.Node.Restart();
+            Assert.Equal((1, """{"a":1}""", 1), Patch("'resumeBase':2,'resumeSequence':3"));
+            Assert.Equal((2, """{"a":1,"b":2}""", 0), Patch("'resumeBase':1,'resumeSequence':2"));
+
+            (int?, string, int?) Patch(string sequences)
+            {
+                const string Members = "'leaseMs':9000,'progressed':true,'resumePatch':[{'op':'add','path':'/b','value':2}],";
+                int? stored = (int?)node.Call("extend", job, Members + sequences)["resumeSequence"];
+                return (stored, node.Job(id)["resumeState"]!.ToJsonString(), (int?)node.Job(id)["failures"]);
+            }
+        });
+
+    [Theory]
+    [InlineData("'resumePatch':[],'resumeSequence':2", "/resumeBase")]
+    [InlineData("'resumePatch':[],'resumeBase':1", "/resumeSequence")]
+    [InlineData("'resumePatch':[],'resumeBase':1,'resumeSequence':1", "/resumeSequence")]
+    [InlineData("'resumeState':1,'resumeBase':1,'resumeSequence':2", "/resumeBase")]
+    [InlineData("'resumeState':1,'resumePatch':[],'resumeBase':1,'resumeSequence':2", "/resumePatch")]
+    [InlineData("'resumePatch':[{'op':'test','path':'/a','value':1}],'resumeBase':1,'resumeSequence':2", "/resumePatch")]
+    public Task AnInvalidPatchRejectsItsItem(string members, string field) => LongJobNode.RunAsync(1, node =>
+        {
+            node.Enqueue("$a");
+            JsonNode result = node.Call("extend", node.Lease("$a"), "'leaseMs':1000," + members);
+            Assert.Equal(("invalid", field), ((string?)result["status"], (string?)result["pointer"]));
+        });
+
+    [Fact]
     public Task WritesAreOrderedWithinALeaseAndFencedBetweenLeases() => LongJobNode.RunAsync(1, node =>
         {
             string id = node.Enqueue("$a");

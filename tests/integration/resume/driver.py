@@ -33,6 +33,15 @@ def milestones(state):
     return {f"{kind} {name}" for kind in ("step", "wait") for name in (state or {}).get(kind + "s", ())}
 
 
+def milestones_of_write(item):
+    """A patch adds either a section with its entries, or one entry."""
+    state = dict(item.get("resumeState") or {})
+    for change in item.get("resumePatch", []):
+        section, *names = change["path"].split("/")[1:]
+        state[section] = [*state.get(section, ()), *(names[:1] or change.get("value", ()))]
+    return milestones(state)
+
+
 class Import:
     """One job, and the series of workers that process it."""
 
@@ -134,7 +143,7 @@ class Import:
     def _kill_if_stored(self, exchange):
         items = exchange.request.get("extends") or exchange.request.get("releases") or []
         confirmed = {result["token"] for result in exchange.response.get("results", []) if result["status"] == "ok"}
-        stored = {name for item in items if item["token"] in confirmed for name in milestones(item.get("resumeState"))}
+        stored = {name for item in items if item["token"] in confirmed for name in milestones_of_write(item)}
         with self._lock:
             if stored <= self._killed_after:
                 return None

@@ -127,12 +127,14 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
             "LeasedJob.lease": "token fence expiresAt remainingMs timeoutMs blocksOthers",
             "Ack": "token result logs then",
             "Nack": "token error delayMs dead logs then thenOnlyIfDead resumeState resumeSequence progressed",
-            "Extends.extends": "token leaseMs progress progressSequence logs resumeState resumeSequence progressed",
+            "Extends.extends": "token leaseMs progress progressSequence logs "
+            "resumeState resumePatch resumeBase resumeSequence progressed",
             "Releases.releases": "token reason started delayMs resumeState resumeSequence progressed "
             "then dependsOn onDependencyFailure awaitMessage",
             "Reschedule": "token delayMs runAt payload payloadBase64 contentType priority logs then readMessages",
             "NewLogLines": "at level message",
-            "TokenResult": "token status code detail pointer retryAfterMs expiresAt remainingMs cancelRequested mayFinish then",
+            "TokenResult": "token status code detail pointer retryAfterMs expiresAt remainingMs cancelRequested "
+            "mayFinish then resumeSequence",
         }.items():
             with self.subTest(path):
                 self.assertEqual(set(fields.split()), fields_of(path))

@@ -1,17 +1,19 @@
 """Large states, and the states of other versions."""
 
 import asyncio
+import json
 from unittest import mock
 
 from raftqueue import PermanentError
 from raftqueue._leasing.lease_keeper import LeaseKeeper
+from raftqueue._resuming.state import parse_state
 from raftqueue.testing import FakeJob
 from tests.steps.step_support import StepCase
 from tests.support import PATIENCE_SECONDS, api, new_name, until
 
 
 def has_state(request):
-    return request.path.endswith("/extend") and any("resumeState" in item for item in request.body["extends"])
+    return request.path.endswith("/extend") and any("resumeSequence" in item for item in request.body["extends"])
 
 
 class StateTests(StepCase):
@@ -54,6 +56,27 @@ class StateTests(StepCase):
         proxy = await self.proxy()
         await self.result(await self.begin(handle, servers=proxy.url))
         self.assertLess(sum(len(request.body["extends"]) for request in proxy.requests if has_state(request)), 20)
+
+    async def test_the_request_of_a_step_does_not_grow_with_earlier_steps(self):
+        def handle(job):
+            cursor = job.cursor("row", 0)
+            for row in range(cursor.value, 60):
+                job.step(f"a/~{row}", lambda: "x" * 100)
+                cursor.advance(row + 1)
+            job.step("last", int)
+            return [api("GET", f"jobs/{job.id}")["resumeState"], job._resumable.state.members]
+
+        proxy = await self.proxy()
+        stored, expected = await self.result(await self.begin(handle, servers=proxy.url))
+        self.assertEqual(expected, stored)
+        self.assertEqual(60, len(stored["contains"]["cursor:row"]))
+        self.assertLess(max(len(json.dumps(request.body)) for request in proxy.requests if has_state(request)), 700)
+
+    def test_a_patch_has_removals_and_values_that_python_considers_equal(self):
+        before = parse_state({"cursors": {"c": 1}, "attempts": {"a": 1}, "order": {"a": 1, "b": 2}})
+        after = before.with_entry("cursor", "c", True).without(["a"], "attempt", "order")
+        changes = [" ".join(map(str, change.values())) for change in after.patch_fields(before)["resumePatch"]]
+        self.assertEqual(["remove /attempts", "add /cursors/c True", "remove /order/a"], changes)
 
     async def test_an_unknown_state_is_left_for_a_newer_worker(self):
         for state in ({"steps": {"a": 1}, "future": {"a": 1}}, {"steps": []}, 7):

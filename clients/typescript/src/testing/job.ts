@@ -50,7 +50,7 @@ export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): 
 
   const never = new AbortController().signal;
   const worker = { ...NO_CLUSTER, pipeline: new Pipeline([]), stopping: never, deadline: never };
-  const store = async ({ resumeState }: { resumeState: object }) => ((storedState = resumeState), { status: "ok" as const });
+  const store = async ({ resumeState }: { resumeState?: unknown }) => ((storedState = resumeState), { status: "ok" as const });
   const keeper = { isLost: false, saveDelayMs: Infinity, store };
   const abandoned = deferred<unknown>();
   const payloads = new Map(Object.entries(copyValue(messages, "messages") as typeof messages));

@@ -58,6 +58,10 @@ export class LeaseKeeper {
     return performance.now() >= this.#expiresAt;
   }
 
+  get acceptsPatches(): boolean {
+    return this.#worker.leases.sendsNewFields;
+  }
+
   get #untilAbandonedMs(): number {
     return Math.max(this.#expiresAt, this.#worker.transport.lastResponseAt) + this.#leaseMs - performance.now();
   }

@@ -10,7 +10,7 @@ const NOTICE = [
 ];
 
 /** The fields of an extension that need cluster version 4, and how long they are omitted after a node has rejected one. */
-const NEW_FIELDS = ["progressSequence"];
+const NEW_FIELDS = ["progressSequence", "resumePatch", "resumeBase"];
 const NEW_FIELDS_PAUSE_MS = 60_000;
 const TOO_NEW: LeaseResult = { status: "not_applied" };
 
@@ -36,6 +36,8 @@ export interface LeaseResult {
   remainingMs?: number;
   cancelRequested?: boolean;
   mayFinish?: boolean;
+  /** For an extension with a patch: the highest sequence that the lease has stored. */
+  resumeSequence?: number;
 }
 
 /** Converts the failure of a request to the status `invalid` if it is final, and to `unknown` otherwise. */
@@ -69,8 +71,10 @@ function reduce(item: Item): Item | undefined {
   return item.error && item.error !== OMITTED_ERROR ? { ...item, error: OMITTED_ERROR } : undefined;
 }
 
+/** Omitting a patch leaves it unconfirmed. */
 function withoutNewFields(item: Item): Item {
-  return Object.fromEntries(Object.entries(item).filter(([name]) => !NEW_FIELDS.includes(name)));
+  const omitted = item.resumePatch ? [...NEW_FIELDS, "resumeSequence", "progressed"] : NEW_FIELDS;
+  return Object.fromEntries(Object.entries(item).filter(([name]) => !omitted.includes(name)));
 }
 
 function isTooNew(error: unknown): boolean {
@@ -102,7 +106,7 @@ export class LeaseOperations {
     if (verb === "extend" && !this.sendsNewFields) item = withoutNewFields(item);
     const json = encodeItem(item);
     if (typeof json !== "string") return json;
-    const lane = verb === "extend" && item.resumeState ? "state" : verb;
+    const lane = verb === "extend" && item.resumeSequence ? "state" : verb;
     try {
       return await (this.#batchers[lane] ??= this.#createBatcher(lane)).add(json, signal);
     } catch (error) {

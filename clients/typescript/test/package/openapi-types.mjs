@@ -47,7 +47,11 @@ const models = [
   // The worker handles these messages without a named type, so all their fields are listed.
   ["Ack", "{}", "token result logs then"],
   ["Nack", "{}", "token error delayMs dead logs then thenOnlyIfDead resumeState resumeSequence progressed"],
-  ["Extends.extends", "{}", "token leaseMs progress progressSequence logs resumeState resumeSequence progressed"],
+  [
+    "Extends.extends",
+    "{}",
+    "token leaseMs progress progressSequence logs resumeState resumePatch resumeBase resumeSequence progressed",
+  ],
   [
     "Releases.releases",
     "{}",

@@ -23,6 +23,42 @@ test("plain extensions share no request with state writes that hang", async (t) 
   await result();
 });
 
+test("the request of a step does not grow with earlier steps", async (t) => {
+  const proxy = await startProxy(t);
+  const rows = Array.from({ length: 60 }, (_, row) => row);
+  const run = async ({ id, step, cursor }) => {
+    const position = cursor("row", 0);
+    for (const row of rows.slice(position.value)) {
+      await step(`a/~${row}`, () => "x".repeat(100));
+      await position.advance(row + 1);
+    }
+    await step("last", () => 1);
+    return (await client.getJob(id)).resumeState;
+  };
+  assert.deepEqual(await (await runJob(t, run, { proxy })).result(), {
+    steps: { ...Object.fromEntries(rows.map((row) => [`a/~${row}`, "x".repeat(100)])), last: 1 },
+    cursors: { row: 60 },
+    contains: { "cursor:row": rows.map((row) => `step:a/~${row}`) },
+  });
+  const sizes = proxy.requests.filter(({ path }) => path.endsWith("/extend")).map(({ body }) => body.length);
+  assert.ok(Math.max(...sizes) < 700, `${sizes}`);
+});
+
+test("a patch removes entries and empty sections", async (t) => {
+  const proxy = await startProxy(t);
+  const run = async ({ id, step }) => {
+    const states = [];
+    for (const name of ["first", "a", "b"]) {
+      await step(name, () => 1, { attempts: 5 });
+      states.push((await client.getJob(id)).resumeState.attempts ?? null);
+    }
+    return states;
+  };
+  const { result } = await runJob(t, run, { proxy, resumeState: { attempts: { a: 1, b: 1 } } });
+  assert.deepEqual(await result(), [{ a: 1, b: 1 }, { b: 1 }, null]);
+  assert.equal(proxy.requests.filter(({ path, body }) => path.endsWith("/extend") && body.includes('"resumeState"')).length, 1);
+});
+
 test("an unknown state is left for a newer worker", async (t) => {
   for (const resumeState of [
     { steps: { a: 1 }, future: { a: 1 } },

@@ -16,7 +16,7 @@ public sealed partial class JobModel
         }
 
         job.ResumeSequence = write.Sequence ?? job.ResumeSequence;
-        job.ResumeState = write.State;
+        (job.ResumeState, job.Writes.Latest) = (write.State, Gates.HasResumePatches ? write : null);
         Coverage.Add("resume states");
         if (write.Progressed && job is { Failures: > 0, FailureResets: < MaxFailureResets })
         {

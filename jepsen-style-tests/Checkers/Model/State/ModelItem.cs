@@ -52,6 +52,9 @@ public sealed record ModelItem(LeaseToken Token)
     /// <summary>For extends, nacks and releases: the new resume state, or null to keep the current one.</summary>
     public ModelResume? Resume { get; init; }
 
+    /// <summary>For extends: a change to the resume state, in place of <see cref="Resume"/>.</summary>
+    public ModelPatch? Patch { get; init; }
+
     /// <summary>For releases: the jobs to wait for, which are external jobs or references to <see cref="FollowUps"/>.</summary>
     public IReadOnlyList<Dependency> DependsOn { get; init; } = [];
 

@@ -505,6 +505,7 @@ internal static class CommandText
                     ProgressSequence = extend.ProgressSequence,
                     Logs = ModelLog.DecodeLines(extend.Logs),
                     Resume = ModelResume.Of(extend.Resume),
+                    Patch = ModelPatch.Of(extend.Patch),
                 };
             case CommandType.Release or CommandType.Revoke:
                 Require.Readable(ReleaseItem.TryRead(ref reader, out ReleaseItem release));

@@ -9,18 +9,24 @@ internal sealed class NewExtendFields
 
     public bool AreAccepted => Environment.TickCount64 >= Volatile.Read(ref _resumeAt);
 
-    /// <summary>Returns the extension as the cluster is expected to accept it.</summary>
-    public Extend Adapt(Extend extend) => AreAccepted ? extend : extend with { ProgressSequence = null };
+    /// <summary>Returns the extension as the cluster is expected to accept it. Omitting a patch leaves it unconfirmed.</summary>
+    public Extend Adapt(Extend extend) =>
+        AreAccepted ? extend
+        : extend.ResumePatch is null ? extend with { ProgressSequence = null }
+        : new Extend(extend.Token, extend.LeaseDuration, extend.Progress) { Logs = extend.Logs };
 
     /// <summary>Starts the pause and returns true if the node or the cluster is too old for a field of these items.</summary>
     public bool PauseIfRejected(LeaseItems sent, RaftQueueException exception)
     {
         bool isTooOld = exception.Code == "upgrade_required" || exception.Errors.Any(error => IsNew(error.Pointer));
-        if (!isTooOld || sent.Extends?.Any(extend => extend.ProgressSequence is not null) != true)
+        if (
+            !isTooOld
+            || sent.Extends?.Any(extend => extend.ProgressSequence is not null || extend.ResumePatch is not null) != true
+        )
             return false;
         Volatile.Write(ref _resumeAt, Environment.TickCount64 + PauseMs);
         return true;
     }
 
-    private static bool IsNew(string pointer) => pointer.Split('/')[^1] is "progressSequence";
+    private static bool IsNew(string pointer) => pointer.Split('/')[^1] is "progressSequence" or "resumePatch" or "resumeBase";
 }

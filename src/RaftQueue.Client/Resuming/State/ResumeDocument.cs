@@ -131,6 +131,9 @@ internal sealed record ResumeDocument
 
     public JsonText ToJson() => new(Serialize().WrittenSpan);
 
+    /// <summary>Returns the JSON Patch that turns an earlier document into this one.</summary>
+    public JsonText ToPatch(ResumeDocument earlier) => new(Serialize(earlier).WrittenSpan);
+
     public int CountBytes() => Serialize().WrittenCount;
 
     private static ResumeDocument WithSection(ResumeDocument document, JsonProperty member)
@@ -164,23 +167,30 @@ internal sealed record ResumeDocument
             Order = Order.Without(names.Contains),
         };
 
-    private ArrayBufferWriter<byte> Serialize()
+    /// <summary>Writes the document or, given an earlier one, the patch from that.</summary>
+    private ArrayBufferWriter<byte> Serialize(ResumeDocument? earlier = null)
     {
         var buffer = new ArrayBufferWriter<byte>();
         using var json = new Utf8JsonWriter(buffer, WriterOptions);
-        json.WriteStartObject();
-        Steps.Write(json, "steps", ResumeJson.Default.JsonText);
-        Cursors.Write(json, "cursors", ResumeJson.Default.JsonText);
-        Waits.Write(json, "waits", ResumeJson.Default.StoredWait);
-        Failures.Write(json, "failures", ResumeJson.Default.StoredFailure);
-        Attempts.Write(json, "attempts", ResumeJson.Default.Int32);
-        Order.Write(json, "order", ResumeJson.Default.Int32);
-        Holds.Write(json, "holds", ResumeJson.Default.Int64Array);
-        Sleeps.Write(json, "sleeps", ResumeJson.Default.Int64);
-        Receives.Write(json, "receives", ResumeJson.Default.StoredReceive);
-        Contains.Write(json, "contains", ResumeJson.Default.StringArray);
-        After.Write(json, "after", ResumeJson.Default.Int32);
-        json.WriteEndObject();
+        if (earlier is null)
+            json.WriteStartObject();
+        else
+            json.WriteStartArray();
+        Steps.Write(json, "steps", ResumeJson.Default.JsonText, earlier?.Steps);
+        Cursors.Write(json, "cursors", ResumeJson.Default.JsonText, earlier?.Cursors);
+        Waits.Write(json, "waits", ResumeJson.Default.StoredWait, earlier?.Waits);
+        Failures.Write(json, "failures", ResumeJson.Default.StoredFailure, earlier?.Failures);
+        Attempts.Write(json, "attempts", ResumeJson.Default.Int32, earlier?.Attempts);
+        Order.Write(json, "order", ResumeJson.Default.Int32, earlier?.Order);
+        Holds.Write(json, "holds", ResumeJson.Default.Int64Array, earlier?.Holds);
+        Sleeps.Write(json, "sleeps", ResumeJson.Default.Int64, earlier?.Sleeps);
+        Receives.Write(json, "receives", ResumeJson.Default.StoredReceive, earlier?.Receives);
+        Contains.Write(json, "contains", ResumeJson.Default.StringArray, earlier?.Contains);
+        After.Write(json, "after", ResumeJson.Default.Int32, earlier?.After);
+        if (earlier is null)
+            json.WriteEndObject();
+        else
+            json.WriteEndArray();
         json.Flush();
         return buffer;
     }

@@ -5,6 +5,8 @@ internal sealed class UnsentState
 {
     private readonly Lock _lock = new();
     private Func<JsonText>? _serialize;
+    private ResumeDocument? _document;
+    private ResumeDocument? _confirmedDocument;
     private long _sequence;
     private long _confirmed;
     private volatile bool _hasProgressed;
@@ -27,12 +29,13 @@ internal sealed class UnsentState
     public bool IsConfirmed(long sequence) => Volatile.Read(ref _confirmed) >= sequence;
 
     /// <summary>Records a change. The state is serialized only when it is sent, which is less often than it may change.</summary>
+    /// <param name="document">The same state as a document, if it is one, which allows sending only its changes.</param>
     /// <returns>The sequence number of the change.</returns>
-    public long Set(Func<JsonText> serialize, bool hasProgressed = false)
+    public long Set(Func<JsonText> serialize, bool hasProgressed = false, ResumeDocument? document = null)
     {
         lock (_lock)
         {
-            (_serialize, _hasProgressed) = (serialize, hasProgressed);
+            (_serialize, _hasProgressed, _document) = (serialize, hasProgressed, document);
             return ++_sequence;
         }
     }
@@ -45,10 +48,27 @@ internal sealed class UnsentState
             return IsPending ? (_serialize!(), _sequence, _hasProgressed ? true : null) : null;
     }
 
-    public void Confirm(long sequence)
+    /// <summary>Returns an extension with the state or its changes, and the document. Null if nothing is pending.</summary>
+    public (Extend Extend, ResumeDocument? Document)? NextWrite(Extend plain, bool mayPatch)
     {
         lock (_lock)
-            _confirmed = Math.Max(_confirmed, sequence);
+        {
+            if (!IsPending)
+                return null;
+            Extend write = plain with { ResumeSequence = _sequence, Progressed = _hasProgressed ? true : null };
+            return mayPatch && _document is not null && _confirmedDocument is not null
+                ? (write with { ResumePatch = _document.ToPatch(_confirmedDocument), ResumeBase = _confirmed }, _document)
+                : (write with { ResumeState = _serialize!() }, _document);
+        }
+    }
+
+    public void Confirm(long sequence, ResumeDocument? document)
+    {
+        lock (_lock)
+        {
+            if (sequence > _confirmed)
+                (_confirmed, _confirmedDocument) = (sequence, document);
+        }
     }
 
     /// <summary>Keeps the first reason. A write and the outcome may both have sent the state.</summary>

@@ -3,7 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// One lease in an extend command: <c>[ slot, sequence, fence, leaseMs, progress|nil ; logs, resume, progressSequence ]</c>.
+/// One lease in an extend command:
+/// <c>[ slot, sequence, fence, leaseMs, progress|nil ; logs, resume, progressSequence, patch ]</c>.
 /// </summary>
 public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
 {
@@ -24,6 +25,9 @@ public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
     /// <summary>The job's new resume state, if any.</summary>
     public ResumeWrite Resume;
 
+    /// <summary>A change to the job's resume state, if any. It excludes <see cref="Resume"/>.</summary>
+    public ResumePatch Patch;
+
     public readonly bool HasValidOptionalFields => LogLines.IsValid(Logs);
 
     readonly LeaseReference ILeaseVerbItem<ExtendItem>.Lease => Lease;
@@ -40,6 +44,8 @@ public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
             Resume.Write(writer);
         if (record.BeginOptional(ProgressSequence is not null))
             writer.WriteInt64(ProgressSequence!.Value);
+        if (record.BeginOptional(!Patch.IsEmpty))
+            Patch.Write(writer);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out ExtendItem item)
@@ -54,6 +60,7 @@ public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
             && (reader.TryReadAbsent(ref rest) || ResumeWrite.TryRead(ref reader, out item.Resume))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64OrNil(out item.ProgressSequence))
             && item.ProgressSequence is null or >= 0
+            && (reader.TryReadAbsent(ref rest) || (item.Resume.IsEmpty && ResumePatch.TryRead(ref reader, out item.Patch)))
             && reader.TryEndRecord(rest);
     }
 }

@@ -26,7 +26,8 @@ internal sealed class RunData(BlobStore blobs)
     private const byte HasExpiry = 1 << 5;
     private const byte HasStarted = 1 << 6;
     private const byte HasLeaseKey = 1 << 7;
-    private const byte HasProgressSequence = 1 << 7; // in the count that follows the resume fields
+    private const byte HasPatchableState = 1 << 6; // in the count that follows the resume fields
+    private const byte HasProgressSequence = 1 << 7; // in the same count
     private const byte HasRepeats = 1 << 3; // in the outcome of an attempt
     private const int AttemptBytes = 1 + (6 * MaxIntegerBytes);
     private const uint MaxRepeats = int.MaxValue - 1;
@@ -69,6 +70,9 @@ internal sealed class RunData(BlobStore blobs)
 
     /// <summary>The highest <see cref="ResumeWrite.Sequence"/> of the last lease, or 0 if there was none.</summary>
     public long ResumeSequence { get; set; }
+
+    /// <summary>Whether the resume state is the one that the last lease wrote with <see cref="ResumeSequence"/>.</summary>
+    public bool IsResumeStatePatchable { get; set; }
 
     /// <summary>The attempts that failed before the job last progressed or got other work. They no longer count.</summary>
     public uint ForgivenAttempts { get; set; }
@@ -139,6 +143,7 @@ internal sealed class RunData(BlobStore blobs)
         Log = default;
         ResumeState = default;
         ResumeSequence = 0;
+        IsResumeStatePatchable = false;
         _progressSequence = 0;
         ClearFailureResets();
         AttemptCount = 0;
@@ -195,6 +200,7 @@ internal sealed class RunData(BlobStore blobs)
         FinishedAt = 0;
         LeaseKey = leaseKey;
         ResumeSequence = 0;
+        IsResumeStatePatchable = false;
         _progressSequence = 0;
         _progress = default;
     }
@@ -338,6 +344,7 @@ internal sealed class RunData(BlobStore blobs)
             FailureResets = (int)reader.ReadVarInt();
             byte count = reader.Read();
             AttemptCount = count & CountMask;
+            IsResumeStatePatchable = (count & HasPatchableState) != 0;
             if ((count & HasProgressSequence) != 0)
                 _progressSequence = (long)reader.ReadVarInt();
         }
@@ -438,7 +445,8 @@ internal sealed class RunData(BlobStore blobs)
         writer.WriteVarInt((ulong)ResumeSequence);
         writer.WriteVarInt(ForgivenAttempts);
         writer.WriteVarInt((ulong)FailureResets);
-        writer.Add((byte)(AttemptCount | (_progressSequence == 0 ? 0 : HasProgressSequence)));
+        int flags = (IsResumeStatePatchable ? HasPatchableState : 0) | (_progressSequence == 0 ? 0 : HasProgressSequence);
+        writer.Add((byte)(AttemptCount | flags));
         if (_progressSequence != 0)
             writer.WriteVarInt((ulong)_progressSequence);
     }

@@ -66,6 +66,8 @@ internal static class LeaseVerbReplies
         reply.Member("remainingMs"u8, result.RemainingMs);
         if (result.CancelRequested)
             reply.Member("cancelRequested"u8, true);
+        if (result.ResumeSequence is { } resumeSequence)
+            reply.Member("resumeSequence"u8, resumeSequence);
     }
 
     /// <summary>Describes why a follow-up job was rejected or, if the index is -1, the dependencies of a release.</summary>

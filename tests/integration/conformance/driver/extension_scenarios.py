@@ -1,9 +1,13 @@
 """The fields of an extension that need cluster version 4."""
 
-from proxy import Once
+import json
+
+from proxy import DROP, Once
 from waiting import expect, require
 
-NEW_FIELDS = ("progressSequence",)
+NEW_FIELDS = ("progressSequence", "resumePatch", "resumeBase")
+STEPS = 30
+STEP_BYTES = 100
 
 
 def extends_in(exchanges):
@@ -50,5 +54,71 @@ def progress_reaches_an_older_cluster(t):
         worker.kill()
 
 
-SCENARIOS = [progress_reaches_an_older_cluster]
-SINCE_VERSION_4 = [delayed_progress_is_ignored]
+def run_steps(t, before=lambda _: None, after=lambda _: None):
+    """Checks that a job stores all its steps in one attempt, and returns the writes that the worker sent."""
+    worker, proxy = t.observed_worker()
+    proxy.before, proxy.after = before, after
+    job_id = t.enqueue(gated=True, steps=STEPS, stepBytes=STEP_BYTES)
+    steps = {f"step-{index}": "x" * STEP_BYTES for index in range(STEPS)}
+    job = t.await_job(job_id, "the last step is stored", lambda job: f"step-{STEPS - 1}" in str(job.get("resumeState")))
+    expect("the state", json.dumps(job["resumeState"]), json.dumps({"steps": steps}))
+    expect("the attempts", t.outcomes(job), ["running"])
+    worker.kill()
+    return [item for item in extends_in(proxy.requests) if "resumeSequence" in item]
+
+
+def whole_states(writes):
+    """Returns the number of steps in each write of the whole state."""
+    return sorted({len(write["resumeState"]["steps"]) for write in writes if "resumeState" in write})
+
+
+def patch_of(step):
+    return lambda exchange: f'/steps/step-{step}"' in json.dumps(exchange.request)
+
+
+def steps_send_only_their_changes(t):
+    writes = run_steps(t)
+    expect("the whole states", whole_states(writes), [1])
+    require("no write grows with the earlier steps", max(len(json.dumps(write)) for write in writes) < STEP_BYTES + 400)
+
+
+def steps_survive_lost_and_delayed_patches(t):
+    lost_request, lost_response = Once(patch_of(3), DROP), Once(patch_of(6), DROP)
+
+    def deliver_earlier_patches(_):
+        for rule in lost_response, lost_request:
+            t.cluster.call("POST", "/v1/leases/extend", rule.exchange.request)
+
+    delayed = Once(patch_of(9), deliver_earlier_patches)
+    writes = run_steps(t, before=lambda exchange: lost_request(exchange) or delayed(exchange), after=lost_response)
+    require("the patches were delivered late", delayed.exchange)
+    expect("the whole states", whole_states(writes), [1])
+
+
+def mismatched_patch_is_followed_by_the_whole_state(t):
+    def replace_state(exchange):
+        [item] = exchange.request["extends"]
+        other = {"token": item["token"], "leaseMs": item["leaseMs"], "resumeState": {"steps": {"other": 1}}}
+        t.cluster.call("POST", "/v1/leases/extend", {"extends": [other]})
+
+    expect("the whole states", whole_states(run_steps(t, before=Once(patch_of(9), replace_state))), [1, 10])
+
+
+def steps_reach_an_older_node(t, reject=older_node):
+    writes = run_steps(t, before=reject)
+    expect("the whole states", whole_states(writes), list(range(1, STEPS + 1)))
+    require("the worker has tried a patch", any("resumePatch" in write for write in writes))
+    require("the worker does not try one for every step", sum("resumePatch" in write for write in writes) < STEPS / 2)
+
+
+def steps_reach_an_older_cluster(t):
+    steps_reach_an_older_node(t, older_cluster)
+
+
+SCENARIOS = [progress_reaches_an_older_cluster, steps_reach_an_older_node, steps_reach_an_older_cluster]
+SINCE_VERSION_4 = [
+    delayed_progress_is_ignored,
+    steps_send_only_their_changes,
+    steps_survive_lost_and_delayed_patches,
+    mismatched_patch_is_followed_by_the_whole_state,
+]

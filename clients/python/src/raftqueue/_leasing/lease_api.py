@@ -17,7 +17,7 @@ _WARNING_INTERVAL_SECONDS = 30.0
 _STATE_LANE = "state"  # State writes can be large and slow, so plain extensions must not share their requests.
 
 # The fields of an extension that need cluster version 4, and how long they are omitted after a node has rejected one.
-_NEW_FIELDS = ("progressSequence",)
+_NEW_FIELDS = ("progressSequence", "resumePatch", "resumeBase")
 _NEW_FIELDS_PAUSE_SECONDS = 60
 _TOO_NEW = {"status": "not_applied"}
 
@@ -42,7 +42,9 @@ def reduced(item: Json) -> Json | None:
 
 
 def _without_new_fields(item: Json) -> Json:
-    return {name: value for name, value in item.items() if name not in _NEW_FIELDS}
+    """Omitting a patch leaves it unconfirmed."""
+    omitted = (*_NEW_FIELDS, "resumeSequence", "progressed") if "resumePatch" in item else _NEW_FIELDS
+    return {name: value for name, value in item.items() if name not in omitted}
 
 
 def _is_too_new(error: RaftQueueError) -> bool:
@@ -86,7 +88,7 @@ class LeaseApi:
             item = _without_new_fields(item)
         if not isinstance(encoded := encode_item(item), bytes):
             return encoded
-        lane = _STATE_LANE if verb == "extend" and "resumeState" in item else verb
+        lane = _STATE_LANE if verb == "extend" and "resumeSequence" in item else verb
         result = await self._batcher.submit(lane, encoded)
         if result.get("code") == "forbidden":  # The cause may be another item of the batch.
             [result] = await self._send_batch(lane, [encoded], 0)

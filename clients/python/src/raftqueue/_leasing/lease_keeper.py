@@ -12,6 +12,7 @@ from .._diagnosis import is_undeliverable
 from .._errors import OutcomeUnknownError, RaftQueueError, is_rejection
 from .._logs import logger
 from .._models import Json
+from .._resuming.state import State
 from .._running_job import RunningJob
 from .._transport import backoff_seconds, new_key, path_of
 from .lease_api import URGENT_TIMEOUT_SECONDS, LeaseApi, reduced
@@ -27,7 +28,7 @@ class LeaseKeeper:
     take_turn: Callable[[str, Json], Awaitable[Json | None]] | None = None
     """Precedes the first outcome of a job in an ordered batch, and returns its result if it need not be sent any more."""
 
-    _stored_sequence = 0
+    _stored: State | None = None
     _reports = 0
     _is_state_rejected = False
     _may_only_finish = False
@@ -66,11 +67,19 @@ class LeaseKeeper:
 
     @property
     def unsent_state(self) -> Json:
+        return state.fields if (state := self._unsent) else {}
+
+    @property
+    def _stored_sequence(self) -> int:
+        return self._stored.sequence if self._stored else 0
+
+    @property
+    def _unsent(self) -> State | None:
         resumable = self._job._resumable
         if resumable is None or self._is_state_rejected:
-            return {}
+            return None
         with resumable.lock:  # A handler's thread may be in the middle of a change.
-            return resumable.state.fields if resumable.state.sequence > self._stored_sequence else {}
+            return resumable.state if resumable.state.sequence > self._stored_sequence else None
 
     @cached_property
     def _writing(self) -> asyncio.Lock:
@@ -175,7 +184,8 @@ class LeaseKeeper:
             report["logs"] = logs
         try:
             async with asyncio.timeout(self._extension_timeout_seconds):
-                result = await self._send_extension(item | report | (self.unsent_state if with_state else {}))
+                state = self._unsent if with_state else None
+                result = await (self._send_state(item | report, state) if state else self._send_extension(item | report))
         except (RaftQueueError, TimeoutError) as error:
             self._api.warn(error)
             if not (isinstance(error, RaftQueueError) and error.code in ("unauthorized", "forbidden")):
@@ -238,11 +248,22 @@ class LeaseKeeper:
             failures += 1
             await asyncio.sleep(backoff_seconds(failures))
 
+    async def _send_state(self, item: Json, state: State) -> Json:
+        """Sends what has changed since the stored version, or the whole state if there is none or the patch is not applied."""
+        if self._stored and self._api.sends_new_fields:
+            result = await self._send("extend", item | state.patch_fields(self._stored))
+            if result.get("resumeSequence", 0) >= state.sequence:
+                self._stored = state
+            if self._stored is state or result["status"] not in ("ok", "invalid"):
+                return result
+        result = await self._send_extension(item | state.fields)
+        if result["status"] == "ok" and not self._is_state_rejected:
+            self._stored = state
+        return result
+
     async def _send_extension(self, item: Json) -> Json:
         """Repeats a rejected extension without the resume state or the progress, so that neither can cost the lease."""
         result = await self._send("extend", item)
-        if result["status"] == "ok" and "resumeSequence" in item:
-            self._stored_sequence = max(self._stored_sequence, item["resumeSequence"])
         if result["status"] != "invalid":
             return result
         if "progress" in item:

@@ -1,7 +1,7 @@
 """The form in which all clients store steps, cursors and waits in a job's `resumeState`."""
 
 import json
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
@@ -40,6 +40,15 @@ class State:
     def fields(self) -> Json:
         """The fields of the extend, nack or release that stores this version."""
         return {"resumeState": self.members, "resumeSequence": self.sequence, "progressed": self.has_progressed}
+
+    def patch_fields(self, stored: "State") -> Json:
+        """The fields of the extend that turns a stored version into this one."""
+        return {
+            "resumePatch": list(_changes("", stored.members, self.members)),
+            "resumeBase": stored.sequence,
+            "resumeSequence": self.sequence,
+            "progressed": self.has_progressed,
+        }
 
     @property
     def read_counts(self) -> dict[str, int]:
@@ -116,6 +125,25 @@ def parse_state(stored: object) -> State:
         raise StateError("The job's resume state has an unknown format.")
     members = _without_empty(members)
     return State(members, leased=members)
+
+
+def _changes(path: str, before: Json, after: Json) -> Iterator[Json]:
+    """Yields a JSON Patch for the state or a section. Versions share their unchanged values, and `==` confuses 1 with true."""
+
+    def path_of(name: str) -> str:
+        return f"{path}/{name.replace('~', '~0').replace('/', '~1')}"
+
+    yield from ({"op": "remove", "path": path_of(name)} for name in before if name not in after)
+    for name, value in after.items():
+        if name in before and before[name] is value:
+            continue
+        if name in before and not path:
+            yield from _changes(path_of(name), before[name], value)
+        elif name in before and path == "/contains" and value[: len(before[name])] == before[name]:
+            # The keys of a cursor grow with every iteration that has a step.
+            yield from ({"op": "add", "path": path_of(name) + "/-", "value": key} for key in value[len(before[name]) :])
+        else:
+            yield {"op": "add", "path": path_of(name), "value": value}
 
 
 def _section_of(kind: Kind) -> str:

@@ -1,6 +1,7 @@
 import { PermanentError } from "../../errors.js";
 import { copyValue } from "../../values.js";
 import { byteLength } from "../../wire.js";
+import type { Snapshot } from "./patch.js";
 
 const MAX_BYTES = 1024 * 1024;
 const SECTIONS = [
@@ -160,6 +161,10 @@ export class ResumeState {
     const framing = byteLength(`${JSON.stringify(name)}:,`) + (entries.size === 0 ? `"${section}":{,`.length : 0);
     this.#bytes += json === undefined ? -framing : framing;
     if (json !== undefined) entries.set(name, json);
+  }
+
+  snapshot(): Snapshot {
+    return new Map(SECTIONS.map((section) => [section, new Map(this.#sections[section])]));
   }
 
   toJSON(): object {

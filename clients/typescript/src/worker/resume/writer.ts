@@ -2,6 +2,7 @@ import { after } from "../../async.js";
 import { PermanentError } from "../../errors.js";
 import type { LeaseResult } from "../leases.js";
 import { outcomeAction } from "../outcome-action.js";
+import { patchBetween, type Snapshot } from "./patch.js";
 import type { ResumeState } from "./state.js";
 
 /** How long a cursor's new value waits for the next one before it is sent. */
@@ -13,7 +14,9 @@ export interface StateKeeper {
   readonly logs?: { add(message: string, level: string): void };
   /** Replaces `SAVE_DELAY_MS`. */
   readonly saveDelayMs?: number;
-  store(fields: { resumeState: object; resumeSequence: number; progressed: boolean }): Promise<LeaseResult | undefined>;
+  /** Whether the cluster is expected to accept a `resumePatch` in place of the `resumeState`. */
+  readonly acceptsPatches?: boolean;
+  store(fields: Record<string, unknown>): Promise<LeaseResult | undefined>;
 }
 
 /** Sends the changes of a resume state, one request at a time. Their sequence lets the cluster ignore a delayed request. */
@@ -24,6 +27,8 @@ export class StateWriter {
   readonly #keeper: StateKeeper;
   #sequence = 0;
   #savedSequence = 0;
+  /** The version that the cluster has confirmed for `#savedSequence`. */
+  #saved: Snapshot | undefined;
   #branchSequence = 0;
   #saving = Promise.resolve();
   #cancelTimer: (() => void) | undefined;
@@ -75,13 +80,28 @@ export class StateWriter {
   }
 
   async #write(): Promise<void> {
-    const { unsaved } = this;
-    const result = unsaved && (await this.#keeper.store(unsaved));
+    if (this.#savedSequence === this.#sequence) return;
+    if (this.#saved && this.#keeper.acceptsPatches && !(await this.#patch(this.#saved))) return;
+    const [unsaved, snapshot] = [this.unsaved!, this.state.snapshot()];
+    const result = await this.#keeper.store(unsaved);
     if (!result) return;
+    this.#saved = result.status === "ok" ? snapshot : undefined;
     // A rejected state is not sent again, because it would make the cluster reject the job's outcome too.
     this.#savedSequence = unsaved.resumeSequence;
     if (result.status !== "invalid") return;
     const message = `The cluster rejected the job's resume state: ${result.detail ?? result.code}`;
     throw outcomeAction(result) === "failJob" ? new PermanentError(message) : new Error(message);
+  }
+
+  /** Sends only the changes. Returns whether the whole state must follow, because the cluster has not applied them. */
+  async #patch(saved: Snapshot): Promise<boolean> {
+    const [snapshot, resumeSequence] = [this.state.snapshot(), this.#sequence];
+    const resumePatch = patchBetween(saved, snapshot);
+    const progressed = this.state.hasProgressed;
+    const result = await this.#keeper.store({ resumePatch, resumeBase: this.#savedSequence, resumeSequence, progressed });
+    if (!result) return false;
+    if ((result.resumeSequence ?? 0) < resumeSequence) return true;
+    [this.#saved, this.#savedSequence] = [snapshot, resumeSequence];
+    return false;
   }
 }

@@ -37,6 +37,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             "progressSequence",
             "logs",
             "resumeState",
+            "resumePatch",
+            "resumeBase",
             "resumeSequence",
             "progressed"
         ),
@@ -86,6 +88,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         public ReadOnlySpan<byte> Token;
 
         public LeaseUpdate Update;
+
+        public long? ResumeBase;
 
         /// <summary>
         /// The validation error in one of the item's values, or null if there is none. It rejects only this lease token, with the
@@ -179,11 +183,11 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             case "resumeState":
                 draft.Update.Resume.State = ReadJson(ref reader, ref draft.Rejection, name, JobLimits.MaxResumeStateBytes);
                 break;
-            case "resumeSequence":
-                draft.Update.Resume.Sequence = FieldReading.Integer(ref reader, _values, name, 0, MaxSequence);
+            case "resumePatch":
+                draft.Update.Patch.Operations = ReadJson(ref reader, ref draft.Rejection, name, JobLimits.MaxResumeStateBytes);
                 break;
-            case "progressSequence":
-                draft.Update.ProgressSequence = FieldReading.Integer(ref reader, _values, name, 0, MaxSequence);
+            case "resumeSequence" or "resumeBase" or "progressSequence":
+                SetSequence(ref draft, name, FieldReading.Integer(ref reader, _values, name, 0, MaxSequence));
                 break;
             case "error" or "reason":
                 if (FieldReading.TryTakeDiagnostic(ref reader, _errors, name, out ReadOnlySpan<byte> error))
@@ -229,6 +233,16 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             ReadPayload(ref reader, ref draft, name);
     }
 
+    private static void SetSequence(ref Draft draft, string name, long? value)
+    {
+        if (name == "resumeSequence")
+            draft.Update.Resume.Sequence = value;
+        else if (name == "resumeBase")
+            draft.ResumeBase = value;
+        else
+            draft.Update.ProgressSequence = value;
+    }
+
     private static void SetFlag(ref LeaseUpdate update, string name, bool value)
     {
         if (name == "dead")
@@ -248,13 +262,18 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             return null;
         return name switch
         {
-            "delayMs" or "leaseMs" or "priority" or "resumeSequence" or "progressSequence" when kind != ValueKind.Number =>
-                "Must be an integer.",
+            "delayMs"
+            or "leaseMs"
+            or "priority"
+            or "resumeSequence"
+            or "resumeBase"
+            or "progressSequence" when kind != ValueKind.Number => "Must be an integer.",
             "runAt" or "token" or "error" or "reason" or "payloadBase64" or "contentType" when kind != ValueKind.String =>
                 "Must be a string.",
             "result"
             or "progress"
             or "resumeState"
+            or "resumePatch"
             or "payload" when format == BodyFormat.MessagePack && kind != ValueKind.String =>
                 "Must be a str that contains JSON text.",
             _ => null,
@@ -297,10 +316,35 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         }
     }
 
+    /// <summary>Moves the fields that a patch shares with a whole state into the patch.</summary>
+    private void CompletePatch(ref Draft draft)
+    {
+        ResumeWrite shared = draft.Update.Resume;
+        draft.Update.Resume = default;
+        ref ResumePatch patch = ref draft.Update.Patch;
+        if (!shared.IsEmpty)
+            _values.Add("resumePatch", "resumePatch and resumeState are mutually exclusive.");
+        else if (!JsonPatch.IsValid(patch.Operations))
+            _values.Add(
+                "resumePatch",
+                $"Must be a JSON Patch of add and remove, whose paths have 1 to {JsonPatch.MaxPathSegments} segments."
+            );
+        else if (draft.ResumeBase is not { } baseSequence)
+            _values.Add("resumeBase", "Is required with resumePatch.");
+        else if (shared.Sequence is not { } sequence || sequence <= baseSequence)
+            _values.Add("resumeSequence", "Is required with resumePatch, and must be greater than resumeBase.");
+        else
+            (patch.BaseSequence, patch.Sequence, patch.Progressed) = (baseSequence, sequence, shared.Progressed);
+    }
+
     private void ValidateItem(ref Draft draft)
     {
         if (draft.Update is { ProgressSequence: not null, Json.IsEmpty: true })
             _values.Add("progressSequence", "Is only allowed with progress.");
+        if (!draft.Update.Patch.IsEmpty)
+            CompletePatch(ref draft);
+        else if (draft.ResumeBase is not null)
+            _values.Add("resumeBase", "Is only allowed with resumePatch.");
         if (draft.Update.Resume is { Sequence: not null, IsEmpty: true })
             _values.Add("resumeSequence", "Is only allowed with resumeState.");
         if (draft.Update.Resume is { Progressed: true, IsEmpty: true })

@@ -213,3 +213,4 @@
         - href: decisions/0051-messages-to-a-job.md
         - href: decisions/0052-trees.md
         - href: decisions/0053-steps-send-patches.md
+        - href: decisions/0054-one-cluster.md

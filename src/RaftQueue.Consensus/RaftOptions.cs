@@ -44,7 +44,7 @@ public sealed record RaftOptions
     public int MaxPendingReads { get; init; } = 65_536;
 
     /// <summary>
-    /// The <see cref="MemberInfo.FoundingId"/> that this node assigns as the leader if no member has one yet, or 0 to assign none.
+    /// The <see cref="MemberInfo.FoundingId"/> that this node assigns as the leader if no member has one, or 0 for none.
     /// </summary>
     public ulong NewFoundingId { get; init; }
 

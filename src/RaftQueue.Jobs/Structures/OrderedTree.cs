@@ -38,7 +38,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
 
     public long Count => _header.GetInt64(CountField);
 
-    private PageStore Pages => _header.Pages;
+    internal PageStore Pages => _header.Pages;
 
     /// <summary>Adds the entry. Returns false if it already exists.</summary>
     public bool Insert(in TreeEntry entry)
@@ -304,6 +304,13 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     }
 
     /// <summary>
+    /// Returns the leaf in which an entry with this major key belongs, or the default value if the tree is empty. Reads only the
+    /// leaf's ancestors.
+    /// </summary>
+    public PageNumber PageOf(long major) =>
+        new(Find(TreeKey.From(new TreeEntry(Math.Min(major, TreeEntry.MaxMajor), TreeEntry.MaxMinor, TreeEntry.MaxValue))));
+
+    /// <summary>
     /// Finds the exclusive upper bound of the leaf in which <paramref name="entry"/> belongs, without reading that leaf. The
     /// entry need not exist. Returns false for the last leaf.
     /// </summary>
@@ -369,7 +376,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         return true;
     }
 
-    private uint Root(out int height)
+    internal uint Root(out int height)
     {
         using PageHandle handle = _header.Pin(PageIntent.Read);
         ReadOnlySpan<byte> header = _header.Read(handle);

@@ -56,7 +56,7 @@ internal sealed class PeerTable(NodeShared node)
     public bool TryAdmit(Handshake theirs) =>
         _callers.Count < MaxCallers && _callers.TryAdd(theirs.Node, new PeerAddress(theirs.Node, theirs.PeerAddress));
 
-    /// <summary>Makes <see cref="UpdatePeers"/> close a connected peer's connection once, so that the handshake is repeated.</summary>
+    /// <summary>Makes <see cref="UpdatePeers"/> close a peer's connection once, so that the handshake is repeated.</summary>
     public void Reconnect(NodeId peer) => _closing.Add(peer);
 
     public void Disconnected(NodeId peer)

@@ -46,6 +46,6 @@ public enum NotAppliedReason
     /// <summary>The request would wait, but long polls have their share of the connections. Never sent to another node.</summary>
     TooManyLongPolls,
 
-    /// <summary>This node is <see cref="NodeProblem.Stray"/>, so no worker may see a new job. Never sent to another node.</summary>
+    /// <summary>This node is <see cref="NodeProblem.Stray"/>, so workers may miss a job. Never sent to another node.</summary>
     Stray,
 }

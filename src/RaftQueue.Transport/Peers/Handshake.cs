@@ -58,7 +58,7 @@ public sealed record Handshake : IControlMessage<Handshake>
     /// <summary>Gets whether the sender issues job ids as release 1.0 does. Earlier prereleases omit the field.</summary>
     public bool HasFinalIds { get; init; } = true;
 
-    /// <summary>Gets the random id of the sender's cluster, or 0 if the sender knows no committed one and so matches any.</summary>
+    /// <summary>Gets the random id of the sender's cluster, or 0 if the sender knows no committed one.</summary>
     public ulong FoundingId { get; init; }
 
     /// <summary>Gets whether the sender's stored membership lists <see cref="Target"/>.</summary>

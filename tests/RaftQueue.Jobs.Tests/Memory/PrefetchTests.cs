@@ -148,6 +148,8 @@ public sealed class PrefetchTests : IDisposable
         EvictAllPages();
         RescheduleMany();
         AssertPrefetched(minPages: Many);
+        HashSet<long> announced = [.. _disk.Calls.Where(call => call.Advice is not null).Select(call => call.Offset)];
+        Assert.InRange(_disk.Calls.Count(call => !announced.Contains(call.Offset)), 0, 0);
 
         void RescheduleMany()
         {

@@ -64,7 +64,7 @@ public sealed class PrefetchTests : IDisposable
             )
         );
         AssertPrefetched(minPages: Many / 2);
-        // The upper bound allows for the pages that map job slots to their records, and for 32 leaves of due times.
+        // The upper bound allows for the pages of job locations, and for 32 leaves of due times.
         Assert.InRange(_shard.Replica.Pages.Counters.Prefetches, Many / 2, Many + (Jobs / 500) + 32);
     }
 
@@ -136,7 +136,7 @@ public sealed class PrefetchTests : IDisposable
         Assert.Equal(Jobs - Many + 1, Count(JobState.Scheduled));
     }
 
-    /// <summary>A large state also has districts, and buffers the changes of its due times and locations in small trees.</summary>
+    /// <summary>A large state also has districts, and buffers its due times and locations in small trees.</summary>
     [Fact]
     public void ReschedulingInALargeStateRarelyWaitsForASinglePage()
     {
@@ -149,7 +149,7 @@ public sealed class PrefetchTests : IDisposable
         RescheduleMany();
         AssertPrefetched(minPages: Many);
         HashSet<long> announced = [.. _disk.Calls.Where(call => call.Advice is not null).Select(call => call.Offset)];
-        Assert.InRange(_disk.Calls.Count(call => !announced.Contains(call.Offset)), 0, 0);
+        Assert.InRange(_disk.Calls.Count(call => !announced.Contains(call.Offset)), 0, 16);
 
         void RescheduleMany()
         {

@@ -1,3 +1,5 @@
+using RaftQueue.JobService;
+
 namespace RaftQueue.Sqs;
 
 /// <summary>An error in the form that SQS clients expect.</summary>
@@ -37,6 +39,10 @@ public sealed record SqsError(int Status, string Name, string Message)
             "InvalidClientTokenId",
             "The access key id must be a valid access token or the AdminToken setting of the nodes."
         );
+
+    /// <summary>Returns <see cref="InvalidToken"/>, with the reason unless that is worded for the HTTP API's clients.</summary>
+    public static SqsError Unauthorized(string reason) =>
+        reason == AccessDeniedException.MissingAdminTokenMessage ? InvalidToken with { Message = reason } : InvalidToken;
 
     public static SqsError AccessDenied(string message) => new(403, "AccessDenied", message);
 

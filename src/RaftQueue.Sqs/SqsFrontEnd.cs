@@ -73,7 +73,10 @@ public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
         string outcome = "outcome_unknown";
         try
         {
-            if (!await requests.TryAdmitAsync(context.Caller, action.Policy, context.CallerGone))
+            // Even a lookup may ask the leader or make its queue permanent, so an anonymous one needs a node that has caught up.
+            AccessPolicy policy =
+                context.Caller == Caller.Anonymous ? action.Policy with { Check = RevocationCheck.Leader } : action.Policy;
+            if (!await requests.TryAdmitAsync(context.Caller, policy, context.CallerGone))
                 throw new SqsException(SqsError.NoLeader);
             Parameters.CheckRequest(action.Name, context.Fields);
             Action<ReplyWriter> reply = await action.RunAsync(context);
@@ -82,7 +85,7 @@ public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
         }
         catch (AccessDeniedException denied)
         {
-            SqsError error = denied.IsRevoked ? SqsError.InvalidToken : SqsError.AccessDenied(denied.Message);
+            SqsError error = denied.IsRevoked ? SqsError.Unauthorized(denied.Message) : SqsError.AccessDenied(denied.Message);
             (outcome, context.IsDenied) = (error.Name, true);
             throw new SqsException(error);
         }

@@ -64,6 +64,7 @@ public sealed class ProtocolTests
                 "AccessService.FindBySession",
                 "AccessService.FindByFaktory",
                 "AccessService.TryCatchUpAsync",
+                "AccessService.TryCatchUpOnceAsync",
             ],
             from method in methods
             where $"{method.ParameterList.Parameters.FirstOrDefault()?.Type}" != "Caller"

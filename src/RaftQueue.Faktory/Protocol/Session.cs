@@ -61,6 +61,8 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
             using JsonDocument hello = JsonText.ParseObject(_lines.Line.AsMemory("HELLO ".Length));
             if (_login is not null)
                 _caller = await _login.VerifyAsync(hello.RootElement.Text("pwdhash"), client);
+            else if (frontEnd.Requests.Services.Access.HasTokens)
+                return AccessDeniedException.MissingAdminTokenMessage;
             _worker = Encoding.UTF8.GetBytes(hello.RootElement.OptionalText("wid") ?? "");
             return _worker.Length <= JobLimits.MaxWorkerBytes ? null : $"a wid must be at most {JobLimits.MaxWorkerBytes} bytes";
         }

@@ -16,6 +16,10 @@ public sealed class AccessService(Node node)
     private const long ReportIntervalMs = 60_000;
 
     private volatile TokenDirectory? _directory;
+    private volatile bool _hasCaughtUp;
+
+    /// <summary>Whether this node's state has an access token, even an expired one, and so rejects anonymous clients.</summary>
+    public bool HasTokens => node.AccessTokens.Tokens.Count > 0;
 
     /// <inheritdoc cref="AccessTokenSet.Salt"/>
     public string Salt => node.AccessTokens.Salt;
@@ -45,8 +49,19 @@ public sealed class AccessService(Node node)
     /// <summary>Like <see cref="FindBySecret"/>, for a <see cref="TokenSecret.FaktoryProof"/>.</summary>
     public Caller? FindByFaktory(ReadOnlySpan<byte> proof) => Unexpired(Directory.Find(proof, static token => token.FaktoryHash));
 
-    /// <summary>Returns whether the caller's token has neither expired nor been revoked, as far as this node knows.</summary>
-    public bool IsValid(Caller caller) => caller.Token is not { } token || Unexpired(Directory.Find(token.Id)) is not null;
+    /// <summary>
+    /// Returns whether the caller's token has neither expired nor been revoked, or whether an anonymous caller needs none, as far
+    /// as this node knows.
+    /// </summary>
+    public bool IsValid(Caller caller) =>
+        caller.Token is { } token ? Unexpired(Directory.Find(token.Id)) is not null : !(caller.IsAnonymous && HasTokens);
+
+    /// <exception cref="AccessDeniedException">The caller is anonymous, and this node's state has an access token.</exception>
+    public void RejectIfTokenIsMissing(Caller caller)
+    {
+        if (caller.IsAnonymous && HasTokens)
+            throw AccessDeniedException.MissingAdminToken();
+    }
 
     /// <summary>
     /// Waits until this node knows of every token change that has completed. Returns false if there is no leader.
@@ -55,12 +70,25 @@ public sealed class AccessService(Node node)
         (await node.ReadAsync(default, ReadConsistency.Linearizable, 0, static (_, _, _) => true).ConfigureAwait(false)).Decided;
 
     /// <summary>
-    /// Checks a request against its policy, and records the use of its token. Returns false if the policy requires a leader to
-    /// confirm the token and there is none.
+    /// Like <see cref="TryCatchUpAsync"/>, until that has succeeded once. Before then, <see cref="HasTokens"/> may be false only
+    /// because the node is empty or has not replayed its log.
     /// </summary>
-    /// <exception cref="AccessDeniedException">The token is no longer valid or lacks the role.</exception>
+    public async ValueTask<bool> TryCatchUpOnceAsync()
+    {
+        if (!_hasCaughtUp && await TryCatchUpAsync().ConfigureAwait(false))
+            _hasCaughtUp = true;
+        return _hasCaughtUp;
+    }
+
+    /// <summary>
+    /// Checks a request against its policy, and records the use of its token. Returns false if the policy requires a leader to
+    /// confirm the token, or that none is needed, and there is no leader.
+    /// </summary>
+    /// <exception cref="AccessDeniedException">The token is missing, is no longer valid or lacks the role.</exception>
     public async ValueTask<bool> TryAdmitAsync(Caller caller, AccessPolicy policy)
     {
+        if (caller.IsAnonymous && policy.Roles != Roles.None && !await TryAdmitAnonymousAsync(policy.Check).ConfigureAwait(false))
+            return false;
         if (caller.IsUnchecked)
             return true;
         bool asksLeader =
@@ -83,6 +111,17 @@ public sealed class AccessService(Node node)
 
     /// <summary>Returns when this node last saw a secret, in Unix ms, or 0.</summary>
     internal long LastUsedAtMs(ulong id) => Directory.Find(id)?.LastUsedAtMs ?? 0;
+
+    /// <summary>The state machine accepts every command without a caller, so only this check keeps out anonymous ones.</summary>
+    private async ValueTask<bool> TryAdmitAnonymousAsync(RevocationCheck check)
+    {
+        bool needsLeader = check is RevocationCheck.Leader or RevocationCheck.Command;
+        bool asksLeader = !_hasCaughtUp && (needsLeader || (check == RevocationCheck.LeaderIfAvailable && node.IsReady));
+        if (asksLeader && !await TryCatchUpOnceAsync().ConfigureAwait(false) && needsLeader)
+            return false;
+        RejectIfTokenIsMissing(Caller.Anonymous);
+        return true;
+    }
 
     private Caller? Unexpired(Caller? caller) =>
         caller?.Token!.ExpiresAtMs is { } expiresAtMs && expiresAtMs <= node.Clock.WallUnixMs ? null : caller;

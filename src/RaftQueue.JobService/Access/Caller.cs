@@ -90,6 +90,9 @@ public sealed class Caller
     /// <summary>Whether this is <see cref="Anonymous"/> or <see cref="Administrator"/>, which may do everything.</summary>
     internal bool IsUnchecked => Token is null && User is null;
 
+    /// <summary>Whether this is <see cref="Anonymous"/>, or a user for whom such a client acts.</summary>
+    internal bool IsAnonymous => Name.Length == 0;
+
     private bool IsAdmin => Roles.HasFlag(Roles.Admin);
 
     private string Description => User is null ? $"the token '{Name}'" : $"the user '{User}'";

@@ -14,4 +14,7 @@ public enum RevocationCheck
 
     /// <summary>The node relies on its own state.</summary>
     Local,
+
+    /// <summary>A front end applies another policy once it knows the action, and waits longer for a leader.</summary>
+    Deferred,
 }

@@ -59,6 +59,8 @@ internal static class EndpointExtensions
     /// </summary>
     public static Problem? MarkRead(this RequestContext context, params ReadOutcome[] reads)
     {
+        // A stale read is admitted before the node has caught up, but may then wait for that, as for the cluster version.
+        context.Services.Access.RejectIfTokenIsMissing(context.Caller);
         int undecided = Array.FindIndex(reads, read => !read.Decided);
         if (undecided >= 0)
             return Outcomes.Undecided(reads[undecided]);

@@ -31,7 +31,7 @@ internal static class SqsEndpoint
     );
 
     /// <summary>The front end applies the policy of the action, which is only known once the body has been read.</summary>
-    private static readonly AccessPolicy Policy = new(Roles.Any, RevocationCheck.Command);
+    private static readonly AccessPolicy Policy = new(Roles.Any, RevocationCheck.Deferred);
 
     public static void Map(WebApplication app, ServerContext server)
     {
@@ -143,7 +143,7 @@ internal static class SqsEndpoint
     private static SqsError ErrorOf(Problem problem) =>
         problem.Code.Status switch
         {
-            StatusCodes.Status401Unauthorized => SqsError.InvalidToken,
+            StatusCodes.Status401Unauthorized => SqsError.Unauthorized(problem.Detail),
             StatusCodes.Status403Forbidden => SqsError.AccessDenied(problem.Detail),
             StatusCodes.Status429TooManyRequests or StatusCodes.Status503ServiceUnavailable => SqsError.Unavailable(
                 problem.Detail

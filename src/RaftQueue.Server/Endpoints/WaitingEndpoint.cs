@@ -24,6 +24,9 @@ internal static class WaitingEndpoint
     {
         if (context.RejectQuery() is { } unknown)
             return unknown;
+        // Unlike other recent activity, this comes from the peers, whose state may have tokens that this node has not applied.
+        if (!context.Server.RequiresToken && !await context.Services.Access.TryAdmitAsync(context.Caller, AccessPolicy.Read))
+            return Authentication.Unconfirmed;
         using var timeout = new CancellationTokenSource(PeerTimeout);
         SortedDictionary<string, SortedSet<string>> workers = await context.Services.Activity.ReadWaitingWorkersAsync(
             context.Caller,

@@ -122,6 +122,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
             _ = host.WatchRemovalAsync();
             _ = new CapacityMonitor(server.Capacity, logger).RunAsync(server.Stopping);
             _ = server.SweepAsync();
+            if (options.AdminToken is null)
+                _ = AnonymousAccess.WatchAsync(server);
             host.WatchCertificate("PeerTls", options.PeerTls);
             host.WatchCertificate("HTTPS", options.HttpsCertificate);
             return host;

@@ -34,8 +34,11 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public OpenConnections Connections => connections;
 
-    /// <summary>Gets the AdminToken and its predecessor. Empty if clients need no token.</summary>
+    /// <summary>Gets the AdminToken and its predecessor. Empty if none is configured.</summary>
     public AcceptedToken[] Tokens { get; } = AcceptedToken.From(options, clock);
+
+    /// <summary>Gets whether clients need a token. A missing AdminToken must not open a cluster that has access tokens.</summary>
+    public bool RequiresToken => Tokens.Length > 0 || Services.Access.HasTokens;
 
     public AuthenticationLog AuthenticationLog { get; } = new(logger, clock);
 
@@ -102,7 +105,8 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
         while (!stopping.IsCancellationRequested)
         {
             Admission.Sweep();
-            connections.CloseRevoked(Services.Access.IsValid);
+            // A connection is also anonymous until its first request, and if it carries only health checks.
+            connections.CloseRevoked(caller => caller == Caller.Anonymous || Services.Access.IsValid(caller));
             await Task.Delay(TimeSpan.FromSeconds(1), stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -34,8 +34,8 @@ internal static class RequestHandler
     );
 
     /// <summary>
-    /// Creates an endpoint whose handler either responds and returns null, or returns the problem to respond with. If an
-    /// <see cref="AdminToken"/> is configured, the handler runs only for callers that <paramref name="policy"/> admits.
+    /// Creates an endpoint whose handler either responds and returns null, or returns the problem to respond with. If the
+    /// node requires a token, the handler runs only for callers that <paramref name="policy"/> admits.
     /// </summary>
     public static RequestDelegate Handle(
         this ServerContext server,
@@ -122,19 +122,9 @@ internal static class RequestHandler
     /// <summary>Checks the host name, token and origin. Returns null if the request is allowed.</summary>
     private static async ValueTask<Problem?> RejectAsync(RequestContext context, ClientProtocol protocol, AccessPolicy policy)
     {
-        (HttpRequest request, ServerContext server) = (context.Http.Request, context.Server);
-        if (server.Tokens.Length == 0)
-        {
-            if (!server.HostNames.Allows(request) && !request.Path.StartsWithSegments("/healthz", StringComparison.Ordinal))
-                return new Problem(
-                    ProblemCode.Forbidden,
-                    $"The host name '{request.Host.Host}' is not allowed. To allow it, "
-                        + "add it to this node's AllowedHosts setting."
-                );
-        }
-
+        HttpRequest request = context.Http.Request;
         policy = PolicyOf(request, policy);
-        if (server.Tokens.Length > 0 && await Authentication.IdentifyAsync(context, protocol, policy) is { } unidentified)
+        if (await Authentication.IdentifyAsync(context, protocol, policy) is { } unidentified)
             return unidentified;
         // Browsers also send Origin for the dashboard's scripts, which must load in order to show this error.
         if (policy.Roles != Roles.None && IsCrossOrigin(request))

@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
+using RaftQueue.JobService;
 
 namespace RaftQueue.Server.Observability;
 
@@ -44,7 +45,11 @@ internal static partial class ServerLog
     [LoggerMessage(4, LogLevel.Information, "Listening for HTTP at {Address}")]
     public static partial void Listening(ILogger logger, string address);
 
-    [LoggerMessage(5, LogLevel.Warning, "AllowAnonymous is true: any client that can reach {Http} has full access")]
+    [LoggerMessage(
+        5,
+        LogLevel.Warning,
+        "AllowAnonymous is true: any client that can reach {Http} has full access, unless the cluster has access tokens"
+    )]
     public static partial void Anonymous(ILogger logger, string http);
 
     [LoggerMessage(
@@ -112,6 +117,16 @@ internal static partial class ServerLog
 
     [LoggerMessage(23, LogLevel.Warning, "The {Protocol} client at {Client} still uses PreviousAdminToken")]
     public static partial void PreviousTokenUsed(ILogger logger, string protocol, IPAddress? client);
+
+    [LoggerMessage(24, LogLevel.Warning, AccessDeniedException.MissingAdminTokenMessage)]
+    public static partial void AnonymousAccessEnded(ILogger logger);
+
+    [LoggerMessage(
+        25,
+        LogLevel.Warning,
+        "The last access token was revoked and there is no AdminToken, so clients need no token"
+    )]
+    public static partial void AnonymousAccessResumed(ILogger logger);
 
     [LoggerMessage(30, LogLevel.Warning, "Could not send {State} to the service manager at NOTIFY_SOCKET ({Socket}): {Reason}")]
     public static partial void NotificationFailed(ILogger logger, string state, string socket, string reason);

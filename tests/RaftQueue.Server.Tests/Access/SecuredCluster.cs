@@ -102,6 +102,9 @@ public class SecuredCluster : IAsyncLifetime, IAsyncDisposable
         (_hosts[id - 1], _clients[id - 1]) = (null, null);
     }
 
+    /// <summary>Deletes the data directory of a stopped node.</summary>
+    internal void Wipe(int id) => Directory.Delete(_scratch.Path($"{Settings["ClusterId"]}-{id}"), recursive: true);
+
     /// <summary>Restarts a cluster of one node.</summary>
     internal async Task RestartAsync()
     {

@@ -58,7 +58,7 @@ internal sealed class PeekedRequest : IHttpRequestLineHandler, IHttpHeadersHandl
         bool isLease = route.Equals(RequestClass.Lease.Route, StringComparison.OrdinalIgnoreCase);
         if (isLease && (MissingBytes > 0 || body.IndexOf("finish"u8) >= 0 || body.Contains((byte)'\\')))
             return null; // The request may have outcomes. JSON can escape the letters of a field's name.
-        if (server.Tokens.Length == 0)
+        if (!server.RequiresToken)
             return (route, "");
         ReadOnlySpan<char> token = IsSqs ? SqsEndpoint.AccessKeyId(_authorization) : ClientProtocol.BearerToken(_authorization);
         if (server.Services.Access.FindBySecret(token) is { } caller)

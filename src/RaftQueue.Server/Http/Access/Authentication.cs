@@ -26,23 +26,31 @@ internal static class Authentication
             + "It may have expired or been revoked."
     );
 
-    /// <summary>The response if only a leader could confirm a token and there is none.</summary>
+    private static readonly Problem NoAdminToken = new(ProblemCode.Unauthorized, AccessDeniedException.MissingAdminTokenMessage);
+
+    /// <summary>The response if only a leader could confirm a token, or that none is needed, and there is no leader.</summary>
     public static Problem Unconfirmed { get; } =
-        new(ProblemCode.NoLeader, "No leader was found in time to confirm the token; nothing was applied. Try again.")
+        new(ProblemCode.NoLeader, "No leader was found in time to check access; nothing was applied. Try again.")
         {
             RetryAfterMs = 500,
         };
 
     /// <summary>
-    /// Sets the request's caller, or returns the problem to respond with. The response to any request without a valid token is
-    /// the last on its connection and is sent through a small buffer, because the client may never read it.
+    /// Sets the request's caller, or returns the problem to respond with. If a token is required, the response to any request
+    /// without a valid one is the last on its connection and is sent through a small buffer, because the client may not read it.
     /// </summary>
     public static async ValueTask<Problem?> IdentifyAsync(RequestContext context, ClientProtocol protocol, AccessPolicy policy)
     {
         (HttpContext http, ServerContext server) = (context.Http, context.Server);
+        // A node that has not caught up would take the holder of a valid token for an anonymous client, and reject it later.
+        bool mayAskLeader = policy.Check != RevocationCheck.Local && MayHaveNewToken(http.Request, server, protocol);
+        if (mayAskLeader && !server.RequiresToken && !await server.Services.Access.TryCatchUpOnceAsync())
+            return Unconfirmed;
+        if (!server.RequiresToken)
+            return CheckHost(http.Request, server);
         Caller? caller = Find(http, server, protocol);
         // A token that was just created through another node is valid before this node has applied it.
-        if (caller is null && policy.Check != RevocationCheck.Local && MayHaveNewToken(http.Request, server, protocol))
+        if (caller is null && mayAskLeader)
         {
             if (!await server.Services.Access.TryCatchUpAsync())
             {
@@ -68,7 +76,9 @@ internal static class Authentication
 
         bool isTokenMissing = http.Request.Headers.Authorization.Count == 0;
         server.AuthenticationLog.Failed(protocol.Name, http.Connection.RemoteIpAddress, isTokenMissing);
-        return isTokenMissing ? NoToken : WrongToken;
+        return server.Tokens.Length == 0 ? NoAdminToken
+            : isTokenMissing ? NoToken
+            : WrongToken;
     }
 
     /// <summary>
@@ -86,6 +96,14 @@ internal static class Authentication
 
         return found;
     }
+
+    private static Problem? CheckHost(HttpRequest request, ServerContext server) =>
+        server.HostNames.Allows(request) || request.Path.StartsWithSegments("/healthz", StringComparison.Ordinal)
+            ? null
+            : new Problem(
+                ProblemCode.Forbidden,
+                $"The host name '{request.Host.Host}' is not allowed. To allow it, add it to this node's AllowedHosts setting."
+            );
 
     /// <summary>Looks at the token first, and at session cookies only if there is no valid token.</summary>
     private static Caller? Find(HttpContext http, ServerContext server, ClientProtocol protocol)

@@ -6,7 +6,8 @@ namespace RaftQueue.JobService;
 /// The services of one node. They are the only way for a protocol to read or change the state. A method that
 /// takes a <see cref="Caller"/> throws <see cref="AccessDeniedException"/> for a queue that the caller may not use. Thread-safe.
 /// </summary>
-public sealed class NodeServices(Node node) : IDisposable
+/// <param name="redact">Removes the node's configured tokens from the text of an audit entry.</param>
+public sealed class NodeServices(Node node, Func<string, string> redact) : IDisposable
 {
     public int ShardCount => node.Shards.Count;
 
@@ -44,7 +45,7 @@ public sealed class NodeServices(Node node) : IDisposable
 
     public TokenService Tokens => new(node, Access);
 
-    public AuditService Audit { get; } = new(node);
+    public AuditService Audit { get; } = new(node, redact);
 
     public void Dispose()
     {

@@ -25,12 +25,13 @@ public sealed class AuditService : IDisposable
     private static readonly TimeSpan ThrottleInterval = TimeSpan.FromMinutes(1);
 
     private readonly Node _node;
+    private readonly Func<string, string> _redact;
     private readonly AuditThrottle _throttle = new();
     private readonly Timer _timer;
 
-    public AuditService(Node node)
+    public AuditService(Node node, Func<string, string> redact)
     {
-        _node = node;
+        (_node, _redact) = (node, redact);
         _timer = new Timer(state => _ = FlushAsync(), null, ThrottleInterval, ThrottleInterval);
     }
 
@@ -66,6 +67,9 @@ public sealed class AuditService : IDisposable
         string[] parts = entry.Address.Split(UserSeparator, 2);
         return (parts[0].Length > 0 ? parts[0] : null, parts.Length > 1 ? Uri.UnescapeDataString(parts[1]) : null);
     }
+
+    /// <summary>Removes the configured tokens, and everything that has the form of a secret, from a client's text.</summary>
+    public string Redact(string text) => _redact(TokenSecret.Redact(text));
 
     /// <summary>Writes the counts of the requests that were not recorded individually, and starts a new interval.</summary>
     public Task FlushAsync() => Task.WhenAll(_throttle.EndInterval().Select(WriteAsync));
@@ -103,10 +107,9 @@ public sealed class AuditService : IDisposable
     /// Shortens a client's text, and replaces the characters with which it could forge a line of the log. A secret that was sent
     /// by mistake, such as in place of a token's name, is removed, also if it crosses the length limit.
     /// </summary>
-    private static string Printable(string text) =>
+    private string Printable(string text) =>
         new([
-            .. TokenSecret
-                .Redact(text[..Math.Min(text.Length, MaxExaminedLength)])
+            .. Redact(text)
                 .Take(AuditEntry.MaxTextLength)
                 .Select(static letter =>
                     letter is > ' ' and <= '~' ? letter
@@ -115,16 +118,18 @@ public sealed class AuditService : IDisposable
                 ),
         ]);
 
+    private static string Shorten(string text) => text[..Math.Min(text.Length, MaxExaminedLength)];
+
     private Task RecordAsync(string token, AccessPolicy policy, AuditedRequest request, string outcome, string kind)
     {
         var entry = new AuditEntry(
             token,
             policy.AuditedRole,
-            Printable(request.Address),
+            request.Address,
             request.Protocol,
-            Printable(request.Action),
-            Printable(request.Detail),
-            Printable(outcome)
+            Shorten(request.Action),
+            Shorten(request.Detail),
+            Shorten(outcome)
         )
         {
             Kind = kind,
@@ -138,6 +143,14 @@ public sealed class AuditService : IDisposable
     /// </summary>
     private async Task WriteAsync(AuditEntry entry)
     {
+        // Finding a configured token takes a hash for each position, so only the entries that pass the throttle are searched.
+        entry = entry with
+        {
+            Address = Printable(entry.Address),
+            Action = Printable(entry.Action),
+            Detail = Printable(entry.Detail),
+            Outcome = Printable(entry.Outcome),
+        };
         string line =
             entry.Token.Length == 0
                 ? $"audit: a request without a valid token over {entry.Protocol}"

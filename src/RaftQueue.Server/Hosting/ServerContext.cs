@@ -57,7 +57,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public ObjectPool<ReplyWriter> Replies { get; } = ObjectPool.Create<ReplyWriter>();
 
-    public NodeServices Services { get; } = new(node);
+    public NodeServices Services { get; } = new(node, options.RedactTokens);
 
     public TokenSessions TokenSessions => new(Services.Access, clock);
 

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Logging;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
 using RaftQueue.Runtime;
@@ -252,7 +253,12 @@ internal static class RequestHandler
             // noticed yet and would keep reading the body.
             if (!http.RequestAborted.IsCancellationRequested)
                 http.Abort();
-            ServerLog.ClientLeft(server.Logger, http.Request.Path);
+            if (server.Logger.IsEnabled(LogLevel.Debug))
+            {
+                string path = server.Services.Audit.Redact(http.Request.Path);
+                ServerLog.ClientLeft(server.Logger, path);
+            }
+
             return;
         }
 
@@ -270,7 +276,12 @@ internal static class RequestHandler
         }
         else
         {
-            ServerLog.RequestFailed(server.Logger, exception, http.Request.Method, http.Request.Path);
+            ServerLog.RequestFailed(
+                server.Logger,
+                exception,
+                http.Request.Method,
+                server.Services.Audit.Redact(http.Request.Path)
+            );
             problem = new Problem(
                 ProblemCode.Internal,
                 "Internal error. This is a bug; see the node's log for details. "

@@ -81,7 +81,10 @@ internal static class TokenEndpoints
             return invalid;
         if (context.Caller == Caller.Anonymous)
             return NoAdminToken;
-        CreatedToken created = await context.Services.Tokens.CreateAsync(context.Caller, request.ToDefinition());
+        TokenDefinition definition = request.ToDefinition();
+        if (context.Services.Audit.Redact(definition.Name) != definition.Name)
+            return Problem.Invalid("/name", "Must not contain a secret or the AdminToken, because names are shown and logged.");
+        CreatedToken created = await context.Services.Tokens.CreateAsync(context.Caller, definition);
         if (created.Outcome.Kind == OutcomeKind.Unknown)
             return new Problem(
                 ProblemCode.OutcomeUnknown,

@@ -50,6 +50,13 @@ public sealed record ServerOptions
     /// <summary>A second token that is accepted while <see cref="AdminToken"/> is being rotated, or null.</summary>
     public AdminToken? PreviousAdminToken { get; init; }
 
+    /// <summary>Removes the configured tokens from text that a client sent, before it is logged or stored.</summary>
+    internal string RedactTokens(string text)
+    {
+        text = AdminToken?.Redact(text) ?? text;
+        return PreviousAdminToken?.Redact(text) ?? text;
+    }
+
     /// <summary>Whether clients on other machines may connect without a token.</summary>
     public bool AllowAnonymous { get; init; }
 

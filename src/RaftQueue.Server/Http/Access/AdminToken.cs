@@ -12,8 +12,13 @@ public sealed class AdminToken
         "16 to 512 of the characters A-Z a-z 0-9 . _ ~ + / = -, such as the output of 'openssl rand -hex 32'";
 
     private readonly byte[] _hash = new byte[SHA256.HashSizeInBytes];
+    private readonly int _length;
 
-    public AdminToken(string text) => Hash(text, _hash);
+    public AdminToken(string text)
+    {
+        Hash(text, _hash);
+        _length = text.Length;
+    }
 
     public static bool IsValid(string text) =>
         text.Length is >= 16 and <= 512
@@ -29,8 +34,27 @@ public sealed class AdminToken
         return CryptographicOperations.FixedTimeEquals(hash, _hash);
     }
 
+    /// <summary>Replaces this token in the text. If the token is escaped as in a URL, the result is unescaped.</summary>
+    internal string Redact(string text)
+    {
+        string redacted = Replace(text);
+        string unescaped = Uri.UnescapeDataString(redacted);
+        return unescaped != redacted && Replace(unescaped) is var both && both != unescaped ? both : redacted;
+    }
+
     /// <summary>Derives a key from the token with HMAC-SHA256. Each purpose yields an independent key.</summary>
     internal byte[] DeriveKey(string purpose) => HMACSHA256.HashData(_hash, Encoding.UTF8.GetBytes(purpose));
+
+    private string Replace(string text)
+    {
+        for (int at = 0; at + _length <= text.Length; at++)
+        {
+            if (Matches(text.AsSpan(at, _length)))
+                text = $"{text[..at]}***{text[(at + _length)..]}";
+        }
+
+        return text;
+    }
 
     private static void Hash(ReadOnlySpan<char> text, Span<byte> hash) => SHA256.HashData(MemoryMarshal.AsBytes(text), hash);
 }

@@ -134,6 +134,12 @@ internal static class RequestHandler
                 $"Cross-origin requests are not allowed: the page is from '{request.Headers.Origin}', but the node received "
                     + $"the host '{request.Host}'. If a proxy replaces the Host header, make it preserve the header."
             );
+        // An image, a frame or a link sends no Origin, but even a read can be expensive, as a backup is.
+        if (policy.Roles != Roles.None && request.Headers["Sec-Fetch-Site"] is not ([] or ["same-origin" or "none"]))
+            return new Problem(
+                ProblemCode.Forbidden,
+                "Cross-origin requests are not allowed. To open a link from another site, paste it into the address bar."
+            );
         if (policy.Roles != Roles.None && ActingUser.Apply(context) is { } malformed)
             return malformed;
         if (policy.IsAudited && context.Caller != Caller.Anonymous)

@@ -126,12 +126,13 @@ public sealed class JobsService(Node node)
     {
         if (change.SetsPayload)
             caller.RequireEditing();
-        return new(await node.SubmitAsync(caller, change.Id.Shard, CommandType.Change, change.Body).ConfigureAwait(false));
+        return await AuthorizeAsync(caller, node.SubmitAsync(caller, change.Id.Shard, CommandType.Change, change.Body))
+            .ConfigureAwait(false);
     }
 
     /// <summary>Finishes an external job.</summary>
-    public async Task<JobOutcome> CompleteAsync(Caller caller, JobCompletion completion) =>
-        new(await node.SubmitAsync(caller, completion.Id.Shard, CommandType.Complete, completion.Body).ConfigureAwait(false));
+    public Task<JobOutcome> CompleteAsync(Caller caller, JobCompletion completion) =>
+        AuthorizeAsync(caller, node.SubmitAsync(caller, completion.Id.Shard, CommandType.Complete, completion.Body));
 
     private async Task<JobOutcome> CancelOrRetryAsync(
         Caller caller,
@@ -156,7 +157,21 @@ public sealed class JobsService(Node node)
             resumeState,
             messages
         );
-        return new(await node.SubmitAsync(caller, id.Shard, type, body).ConfigureAwait(false));
+        return await AuthorizeAsync(caller, node.SubmitAsync(caller, id.Shard, type, body)).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// The state machine returns a stored response without checking the job's queue. An idempotency key belongs to the token's
+    /// name, so a secret with other queues may have stored it.
+    /// </summary>
+    private static async Task<JobOutcome> AuthorizeAsync(Caller caller, ValueTask<CommandOutcome> submitted)
+    {
+        var result = new JobOutcome(await submitted.ConfigureAwait(false));
+        if (!caller.IsRestricted || result.Outcome.ReplayedIndex() is null)
+            return result;
+        MessagePackReader reader = result.OpenJob();
+        Invariant.That(JobView.TryRead(ref reader, out JobView job), "a stored response can be read");
+        return caller.MayUse(job.Queue) ? result : throw caller.Outside("The job");
     }
 
     /// <summary>Returns the held jobs to which the shard of an enqueue with this outcome certainly does not subscribe.</summary>

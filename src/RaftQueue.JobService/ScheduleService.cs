@@ -47,10 +47,10 @@ public sealed class ScheduleService(Node node)
     }
 
     public async Task<ResourceOutcome> PauseAsync(Caller caller, byte[] name, IdempotencyKey? key) =>
-        new(await ControlAsync(caller, CommandType.PauseSchedule, name, key).ConfigureAwait(false));
+        Authorize(caller, await ControlAsync(caller, CommandType.PauseSchedule, name, key).ConfigureAwait(false));
 
     public async Task<ResourceOutcome> ResumeAsync(Caller caller, byte[] name, IdempotencyKey? key) =>
-        new(await ControlAsync(caller, CommandType.ResumeSchedule, name, key).ConfigureAwait(false));
+        Authorize(caller, await ControlAsync(caller, CommandType.ResumeSchedule, name, key).ConfigureAwait(false));
 
     /// <summary>Enqueues the schedule's job immediately.</summary>
     public async Task<EnqueueOutcome> RunAsync(Caller caller, byte[] name, IdempotencyKey? key) =>
@@ -63,7 +63,7 @@ public sealed class ScheduleService(Node node)
             consistency,
             after,
             limit,
-            caller.IsRestricted ? row => caller.MayUse(QueueOf(row)) : null,
+            caller.IsRestricted ? row => caller.MayUse(QueueOf(new(row))) : null,
             static (store, name, rows, maxBytes, into) => store.WriteSchedules(name, rows, maxBytes, into)
         );
 
@@ -128,13 +128,21 @@ public sealed class ScheduleService(Node node)
 
     private static void RequireQueues(Caller caller, ReadOutcome[] schedules)
     {
-        if (Array.Exists(schedules, read => read.Found && !caller.MayUse(QueueOf(read.Result.Span))))
+        if (Array.Exists(schedules, read => read.Found && !caller.MayUse(QueueOf(new(read.Result.Span)))))
             throw caller.Outside("The schedule with this name");
     }
 
-    private static ReadOnlySpan<byte> QueueOf(ReadOnlySpan<byte> schedule)
+    /// <summary>A stored response may be that of another secret of the token, whose queues were different.</summary>
+    private static ResourceOutcome Authorize(Caller caller, CommandOutcome outcome)
     {
-        var reader = new MessagePackReader(schedule);
+        var result = new ResourceOutcome(outcome);
+        return outcome.ReplayedIndex() is null || caller.MayUse(QueueOf(result.OpenView()))
+            ? result
+            : throw caller.Outside("The schedule with this name");
+    }
+
+    private static ReadOnlySpan<byte> QueueOf(MessagePackReader reader)
+    {
         bool isRead = ScheduleView.TryRead(ref reader, out ScheduleView view);
         Invariant.That(
             ScheduleDefinition.TryReadQueue(view.Spec, out ReadOnlySpan<byte> queue) && isRead,

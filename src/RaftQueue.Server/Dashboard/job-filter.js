@@ -14,6 +14,7 @@ const fields = {
   uniqueKey: 'Unique key',
   group: 'Group',
   parent: 'Parent',
+  tree: 'Tree',
   worker: 'Worker',
   holdsLimit: 'Held limit',
   error: 'Failure reason',
@@ -24,8 +25,8 @@ const fields = {
 const isId = /^([0-9a-v]{26}|[0-9a-f-]{36})$/; // the second form is an SQS message ID
 const isTime = (name) => name.startsWith('created');
 const isText = (name) => name.endsWith('Contains');
-/** A failure reason is chosen from the list of reasons instead. */
-const isOffered = (name) => name !== 'error' && (name !== 'payloadContains' || session.payloads);
+/** A failure reason is chosen from the list of reasons instead, and a tree is cancelled on the page of its root. */
+const isOffered = (name) => name !== 'error' && name !== 'tree' && (name !== 'payloadContains' || session.payloads);
 const shown = (name, value) => (isTime(name) ? dateTime(value) : value);
 
 /** Parses the filter in a URL into { field: [value, …] }, including the sort order but not the page cursor. */
@@ -33,6 +34,10 @@ export function read(address) {
   const names = ['queue', 'state', 'order', ...Object.keys(fields)].filter((name) => address.has(name));
   return Object.fromEntries(names.map((name) => [name, address.getAll(name)]));
 }
+
+/** Returns the parameters of a URL that are neither in its filter nor the page cursor. */
+export const unknownNames = (address) =>
+  [...new Set(address.keys())].filter((name) => name !== 'cursor' && !Object.hasOwn(read(address), name));
 
 /** Describes the filter as a phrase that follows "jobs", such as " in billing with tag eu". */
 export function words(filter) {

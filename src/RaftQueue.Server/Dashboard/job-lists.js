@@ -21,7 +21,7 @@ export async function readJobs(path, fields, wanted = Infinity, isEnough = () =>
   query.set('fields', fields);
   const error = query.get('error')?.toLowerCase();
   query.delete('error');
-  if (query.get('state') === 'retrying') {
+  if (String(query.getAll('state')) === 'retrying') {
     query.delete('state');
     query.set('retrying', 'true');
   }

@@ -79,6 +79,47 @@ public sealed partial class FlowTests
         });
     }
 
+    [Fact]
+    public async Task CancelAllChangesOnlyTheListedTree()
+    {
+        JsonElement id = (await cluster.PostAsync("v1/queues/listed/jobs", """{"type":"Import"}""")).GetProperty("id");
+        await ReleaseNextAsync(
+            "listed",
+            """
+            "then":[{"queue":"listed","ref":"a"},{"queue":"listed","ref":"b"}],"dependsOn":["#a","#b"]
+            """
+        );
+        await cluster.PostAsync("v1/queues/unlisted/jobs", "{}");
+        await chromium.VisitAsync(cluster.Http(1), $"jobs?tree={id}", async page =>
+        {
+            await page.GetByRole(AriaRole.Button, new() { Name = "Cancel all" }).ClickAsync();
+            await SaveAsync(page, "cancel-listed-tree");
+            await page.GetByRole(AriaRole.Button, new() { Name = "Cancel jobs" }).ClickAsync();
+            await Expect(page.GetByText("jobs cancelled.")).ToBeVisibleAsync();
+            Assert.Equal(
+                (3, 1),
+                (await cluster.CountAsync("listed", "cancelled"), await cluster.CountAsync("unlisted", "ready"))
+            );
+            await Expect(page.GetByRole(AriaRole.List, new() { Name = "Filters" })).ToContainTextAsync($"Tree: {id}");
+            await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Delete all" })).ToHaveCountAsync(0);
+        });
+    }
+
+    /// <summary>The API would list these, but a bulk action would select other jobs.</summary>
+    [Theory]
+    [InlineData("retrying=false", "cannot filter by retrying")]
+    [InlineData("state=retrying&state=dead", "state")]
+    public async Task AFilterThatAnActionCannotApplyIsAnError(string filter, string error)
+    {
+        await cluster.PostAsync("v1/queues/unfiltered/jobs", "{}");
+        await chromium.VisitAsync(cluster.Http(1), $"jobs?{filter}", async page =>
+        {
+            await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync(error);
+            await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Cancel all" })).ToHaveCountAsync(0);
+            await SaveAsync(page, $"unknown-filter-{filter[..5]}");
+        });
+    }
+
     private async Task ReleaseNextAsync(string queue, string members)
     {
         JsonElement job = (await cluster.PostAsync("v1/leases", $$"""{"queues":["{{queue}}"]}""")).GetProperty("jobs")[0];

@@ -10,7 +10,7 @@ import { Reasons } from '../reasons.js';
 import { useSample } from '../samples.js';
 import { SearchStatus, isTextSearch, useTextSearch } from '../search/text-search.js';
 import { isRestricted, may } from '../session.js';
-import { JobFilter, countJobs, read, words } from '../job-filter.js';
+import { JobFilter, countJobs, read, unknownNames, words } from '../job-filter.js';
 import { Operation, retryNowQuestion } from '../operation.js';
 
 const pageSize = 50;
@@ -49,9 +49,17 @@ const search = (path) => {
 };
 
 export function Jobs({ filter: address }) {
-  const filter = read(address);
-  const query = new URLSearchParams(address);
-  if (!query.has('order')) query.set('order', 'newest'); // the API defaults to oldest first
+  const unknown = unknownNames(address);
+  if (unknown.length === 0) return html`<${JobList} filter=${read(address)} cursor=${address.get('cursor')} />`;
+  return html`
+    <${Heading} title="Jobs"><a class="button" href=${to('jobs', '', read(address))}>Remove unknown filters</a><//>
+    <${Failure} error=${{ message: `The dashboard cannot filter by ${list(unknown)}.` }} />`;
+}
+
+/** The list and the bulk actions are built from the same `filter`, so that an action changes only jobs that are listed. */
+function JobList({ filter, cursor }) {
+  const parameters = { order: ['newest'], ...filter, cursor: cursor ? [cursor] : [] }; // the API defaults to oldest first
+  const query = new URLSearchParams(Object.entries(parameters).flatMap(([name, values]) => values.map((one) => [name, one])));
   const path = `jobs?${query}`;
   const isSearch = isTextSearch(filter);
   const live = useLive(isSearch ? null : path, 3000, search);
@@ -75,7 +83,7 @@ export function Jobs({ filter: address }) {
   };
   const found = data?.jobs.length > 0;
   const mayChangeAll = may('operate') && (filter.queue !== undefined || !isRestricted());
-  const isFirst = !address.has('cursor');
+  const isFirst = !cursor;
   return html`
     <${Heading} title="Jobs">
       ${
@@ -101,6 +109,7 @@ export function Jobs({ filter: address }) {
       isFirst &&
       !isSearch &&
       !filter.holdsLimit &&
+      !filter.tree &&
       html`<${Reasons} key=${`reasons ${path}`} path=${path} filter=${filter} retried=${finished} />`
     }
     ${!data && !error && !isSearch && html`<p class="empty late" role="status">Searching…</p>`}
@@ -126,18 +135,18 @@ function none(filter) {
 
 function RetryNow({ filter, sample, begin }) {
   const number = countJobs(sample, filter, ['retrying']);
-  if (String(filter.state) !== 'retrying' || number === 0) return null;
+  if (String(filter.state) !== 'retrying' || number === 0 || filter.tree) return null;
   const question = retryNowQuestion(`${number === null ? 'all retrying jobs' : plural(number, 'job')}${words(filter)}`);
   const press = () => begin({ action: 'retry', done: 'retried' }, ['retrying']);
   return html`<${Action} press=${press} question=${question}>Retry now<//>`;
 }
 
-/** A bulk action button for all matching jobs on all pages. It is shown only if the action applies to the selected states. */
+/** A bulk action button for all matching jobs on all pages. It is shown only if the action applies to the filter. */
 function BulkAction({ one, filter, sample, begin }) {
   // Retrying jobs are included in scheduled.
   const states = one.states.filter((state) => (filter.state ? filter.state.includes(state) : state !== 'retrying'));
   const number = countJobs(sample, filter, states);
-  if (states.length === 0 || number === 0) return null;
+  if (states.length === 0 || number === 0 || (filter.tree && one.action !== 'cancel')) return null;
   const question = {
     title:
       `${one.name} ${number === null ? 'all' : count(number)} ${list(states.map(stateName))} ` +

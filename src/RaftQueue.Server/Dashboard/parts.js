@@ -105,6 +105,10 @@ export function Action({ press, question, kind = 'plain', label, title, disabled
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState(null);
   const [asking, setAsking] = useState(false);
+  const dismiss = () => {
+    setAsking(false);
+    question.dismissed?.();
+  };
   const run = async () => {
     setAsking(false);
     setError(null);
@@ -123,10 +127,10 @@ export function Action({ press, question, kind = 'plain', label, title, disabled
     ${
       asking &&
       html`
-      <${Dialog} title=${question.title} close=${() => setAsking(false)}>
+      <${Dialog} title=${question.title} close=${dismiss}>
         <p>${question.text}</p>${question.details}
         <div class="buttons">
-          <button type="button" onClick=${() => setAsking(false)}>Go back</button>
+          <button type="button" onClick=${dismiss}>Go back</button>
           <button type="button" class=${kind === 'danger' ? 'danger' : 'main'} disabled=${question.isIncomplete}
             onClick=${run}>${question.yes}</button>
         </div>

@@ -48,6 +48,10 @@ public sealed partial class FlowTests
             await page.GetByRole(AriaRole.Button, new() { Name = "Run again" }).ClickAsync();
             ILocator dialog = page.GetByRole(AriaRole.Dialog);
             await Expect(dialog.GetByRole(AriaRole.Button, new() { Name = "Run again" })).ToBeDisabledAsync();
+            await dialog.GetByLabel("The job has 2 messages").SelectOptionAsync("keep");
+            await dialog.GetByRole(AriaRole.Button, new() { Name = "Go back" }).ClickAsync();
+            await page.GetByRole(AriaRole.Button, new() { Name = "Run again" }).ClickAsync();
+            await Expect(dialog.GetByLabel("The job has 2 messages")).ToHaveValueAsync("");
             await dialog.GetByLabel("The job has 2 messages").SelectOptionAsync("delete");
             await SaveAsync(page, "run-again-with-messages");
             await dialog.GetByRole(AriaRole.Button, new() { Name = "Run again" }).ClickAsync();

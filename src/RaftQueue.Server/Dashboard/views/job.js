@@ -163,6 +163,7 @@ function Buttons({ job, path, refresh }) {
       : 'The job has already succeeded. Its side effects will be repeated.',
     details: html`<${MessageChoice} count=${messageCount} choice=${choice} setChoice=${setChoice} />`,
     isIncomplete: messageCount > 0 && !choice,
+    dismissed: () => setChoice(''),
     yes: 'Run again',
   };
   const runAgain = async () => {

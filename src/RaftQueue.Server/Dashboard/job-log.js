@@ -4,7 +4,7 @@ import { useLive } from './api.js';
 import { dateTime, plural, withoutTerminalCodes } from './format.js';
 import { parseStepLine } from './history/step-lines.js';
 import { Failure } from './parts.js';
-import { endedInSleep } from './resume/sleep.js';
+import { endedInReceive, endedInSleep } from './resume/sleep.js';
 
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium' });
 const severities = { warn: 'warning', warning: 'warning', error: 'error', critical: 'error', fatal: 'error' };
@@ -85,6 +85,6 @@ function Lines({ lines, job }) {
 /** Explains why a waiting job has not run, if the worker that leased it last gave a reason for releasing it. */
 export function ReleaseNotice({ job }) {
   const last = job.attempts.findLast(({ outcome }) => outcome !== 'running');
-  if (job.finishedAt || job.state === 'leased' || !last?.reason || endedInSleep(last)) return null;
+  if (job.finishedAt || job.state === 'leased' || !last?.reason || endedInSleep(last) || endedInReceive(last)) return null;
   return html`<p class="notice" role="status">This job was released ${plural(last.count, 'time')}. ${last.reason}</p>`;
 }

@@ -124,6 +124,46 @@ public sealed partial class FlowTests
         });
     }
 
+    [Fact]
+    public async Task TheTimelineDoesNotCallAWaitForAMessageASleep()
+    {
+        JsonElement id = (await cluster.PostAsync("v1/queues/timed/jobs", "{}")).GetProperty("id");
+        await ReleaseNextAsync(
+            "timed",
+            """
+            "delayMs":604800000,"reason":"Receiving: \"paid\"","awaitMessage":{"name":"paid","index":0}
+            """
+        );
+        await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", async page =>
+        {
+            await Expect(page.Locator(".timeline")).ToContainTextAsync("awaited a message for");
+            await SaveAsync(page, "timeline-of-receive");
+        });
+    }
+
+    [Fact]
+    public async Task AFoldShowsAllOfItsCounts()
+    {
+        string parts = string.Join(',', Enumerable.Repeat("""{"queue":"folded","type":"Part"}""", 100));
+        JsonElement id = (await cluster.PostAsync("v1/queues/folded/jobs", """{"type":"Split"}""")).GetProperty("id");
+        await ReleaseNextAsync("folded", $"\"delayMs\":600000,\"then\":[{parts}]");
+        await cluster.PostAsync("v1/leases", """{"queues":["folded"],"maxJobs":20,"leaseMs":600000}""");
+        for (int i = 0; i < 2; i++)
+            await ReleaseNextAsync("folded", "\"delayMs\":600000");
+        await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}?flow=graph", async page =>
+        {
+            ILocator fold = page.GetByRole(AriaRole.Button, new() { Name = "Part 100 jobs" });
+            await Expect(fold).ToContainTextAsync("20 running");
+            await SaveAsync(page, "fold-with-counts");
+            Assert.False(
+                await fold.EvaluateAsync<bool>(
+                    "box => box.scrollHeight > box.clientHeight"
+                        + " || [...box.children].some(line => line.scrollWidth > line.clientWidth)"
+                )
+            );
+        });
+    }
+
     private async Task ReleaseNextAsync(string queue, string members)
     {
         JsonElement job = (await cluster.PostAsync("v1/leases", $$"""{"queues":["{{queue}}"]}""")).GetProperty("jobs")[0];

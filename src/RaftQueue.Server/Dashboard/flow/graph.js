@@ -8,11 +8,18 @@ import { JobList, stateCounts } from './parts.js';
 import { fold, hasMoved } from './steps.js';
 
 const nodeSize = { width: 156, height: 76 }; // two nodes fit side by side on a phone
+const lineHeight = 18;
+
+/** A fold has one line for each state, and its count of failures may need another. */
+function sizeOf({ jobs, failed }) {
+  const extraLines = jobs.length === 1 ? 0 : new Set(jobs.map((job) => job.state)).size - 1 + Math.sign(failed.length);
+  return { ...nodeSize, height: nodeSize.height + extraLines * lineHeight };
+}
 
 function arrange(jobs, currentId) {
   const { nodes, edges } = fold(jobs, currentId);
   const graph = new Graph().setGraph({ nodesep: 12, edgesep: 12, ranksep: 44, marginx: 6, marginy: 8 });
-  for (const node of nodes) graph.setNode(node.key, { ...nodeSize });
+  for (const node of nodes) graph.setNode(node.key, sizeOf(node));
   for (const edge of edges) graph.setEdge(edge.from.key, edge.to.key, {});
   layout(graph);
   return {
@@ -107,7 +114,7 @@ function Node({ node, isCurrent, open }) {
     isFold
       ? html`<button type="button" class=${kind} title=${title} aria-haspopup="dialog" onClick=${open}>
         <${Type} jobs=${jobs} /> <span>${plural(jobs.length, 'job')} ${mark}</span>
-        ${' '}<small class="clip">${summary}</small></button>`
+        ${' '}<small class="counts">${summary.replaceAll(', ', ',\n')}</small></button>`
       : html`<a class=${kind} href=${to('jobs', job.id)} title=${title} aria-current=${isCurrent ? 'true' : null}>
         <${Type} jobs=${jobs} /> <small class="clip">${shortId(job.id)} in ${job.queue}</small>
         ${' '}<span><${State} of=${hasMoved(job) ? 'moved' : job.state} /> ${mark}</span></a>`

@@ -1,7 +1,7 @@
 // A job's waits, attempts, backoffs and steps on one time axis.
 import { html, useState } from '../lib/preact.js';
 import { count, dateTime, duration, plural, withoutTerminalCodes } from '../format.js';
-import { endedInSleep } from '../resume/sleep.js';
+import { endedInReceive, endedInSleep } from '../resume/sleep.js';
 import { stepsOf } from './step-lines.js';
 
 const foldedSteps = 20;
@@ -30,7 +30,7 @@ function pauseOf(job, before, next, to) {
   const idle = job.dependencies?.length > 0 ? 'blocked or not due for' : 'not due for';
   const delay = hasFailed(before)
     ? { kind: 'backoff', text: 'backoff' }
-    : { kind: 'idle', text: endedInSleep(before) ? 'sleep of' : idle };
+    : { kind: 'idle', text: endedInSleep(before) ? 'sleep of' : endedInReceive(before) ? 'awaited a message for' : idle };
   const due = Math.max(from, Date.parse(job.runAt));
   if (next && due > to) return hasFailed(before) ? whole('backoff', 'backoff and wait') : whole('idle', 'started after');
   const ready = Math.min(due, to);

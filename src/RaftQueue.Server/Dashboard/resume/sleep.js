@@ -8,8 +8,8 @@ import { sectionsOf } from './state.js';
 /** The second group matches a name that is not valid JSON, for example because the reason was truncated. */
 const sleepReason = new RegExp(`^Sleeping: (?:(${stringPattern})|"(.*?)"?)$`, 's');
 
-/** A receive is a sleep that a message ends early. */
-export const endedInSleep = (attempt) => /^(?:Sleeping|Receiving): "/.test(attempt?.reason ?? '');
+export const endedInSleep = (attempt) => /^Sleeping: "/.test(attempt?.reason ?? '');
+export const endedInReceive = (attempt) => /^Receiving: "/.test(attempt?.reason ?? '');
 
 /** Returns the name of the job's current sleep and its end in Unix milliseconds, or null if the job is not sleeping. */
 export function currentSleepOf(job) {

@@ -3,6 +3,7 @@ import { html, useState } from './lib/preact.js';
 import { change } from './api.js';
 import { count, duration, plural } from './format.js';
 import { Dialog, Failure } from './parts.js';
+import { mayEdit } from './session.js';
 
 export function describeLimits({ concurrency, groupConcurrency, rate, maxJobs, onFull, deadLetterQueue, defaults }) {
   return [
@@ -54,7 +55,7 @@ function Form({ name, settings: { concurrency, rate, maxJobs, onFull, deadLetter
         onFull: fields.onFull.value || null,
         // An unchanged dead letter queue is omitted, because the token may not have access to it.
         deadLetterQueue: target === deadLetterQueue ? undefined : target || null,
-        defaults: timeoutMs || hasOtherDefaults ? { timeoutMs } : null,
+        defaults: timeoutMs || hasOtherDefaults || !mayEdit() ? { timeoutMs } : null,
       });
       await done();
     } catch (problem) {

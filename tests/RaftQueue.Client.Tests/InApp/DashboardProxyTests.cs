@@ -88,15 +88,17 @@ public sealed class DashboardProxyTests : IAsyncLifetime, IDisposable
                 await StatusAsync($"PATCH {job}", """{"payload":1}"""),
                 await StatusAsync("PUT schedules/mail", """{"queue":"mail","cron":"0 0 1 1 *"}"""),
                 await StatusAsync("PATCH queues/mail", """{"defaults":{"headers":{"a":"b"}}}"""),
+                await StatusAsync("PATCH queues/mail", """{"defaults":null}"""),
+                await StatusAsync("PATCH queues/mail", """{"defaults":{"timeoutMs":null}}"""),
             ];
         _access = new() { CanReadPayloads = false };
         Assert.DoesNotContain("secret", await _http.GetStringAsync(job), StringComparison.Ordinal);
-        Assert.Equal("403 403 403 403", string.Join(' ', await TryAllAsync()));
+        Assert.Equal("403 403 403 403 403 403", string.Join(' ', await TryAllAsync()));
         _access = new() { CanOperate = true };
         Assert.Contains("secret", await _http.GetStringAsync(job), StringComparison.Ordinal);
-        Assert.Equal("200 403 403 403", string.Join(' ', await TryAllAsync()));
+        Assert.Equal("200 403 403 403 403 200", string.Join(' ', await TryAllAsync()));
         _access = _access with { CanEdit = true };
-        Assert.Equal("200 200 201 200", string.Join(' ', await TryAllAsync()));
+        Assert.Equal("200 200 201 200 200 200", string.Join(' ', await TryAllAsync()));
     }
 
     [Theory]

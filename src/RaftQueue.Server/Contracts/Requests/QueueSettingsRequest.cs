@@ -60,7 +60,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
     /// <summary>The parsed settings. They are complete only if the body is valid.</summary>
     public QueueSettingsChange? Change { get; private set; }
 
-    /// <summary>Whether the request sets a default that selects a job's handler or is part of its input.</summary>
+    /// <summary>Whether the request sets or removes a default that selects a job's handler or is part of its input.</summary>
     public bool SetsDefaultContent { get; private set; }
 
     public override bool IsShownInAudit => true;
@@ -76,6 +76,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
     public override void Read(scoped ref ValueReader reader)
     {
         ValueReader settings = reader;
+        SetsDefaultContent = replaceAll;
         if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members))
             return;
         while (members.Next(ref reader, out string name))
@@ -92,7 +93,11 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
     private void CheckSetting(scoped ref ValueReader reader, string name)
     {
         if (reader.TryTakeNull())
+        {
+            SetsDefaultContent |= name == "defaults";
             return;
+        }
+
         switch (name)
         {
             case "defaults":

@@ -231,6 +231,9 @@ public sealed partial class WorkTests(LocalCluster cluster) : IClassFixture<Loca
             ["RaftQueue:AdminToken"] = "0123456789abcdef",
             ["RAFTQUEUE_DATABASE"] = "postgres://user:password@localhost/shop",
             ["Kestrel__Certificates__Default__Password"] = "password",
+            ["RAFTQUEUE_WEBHOOK_SECRET"] = "whsec_0123456789abcdef",
+            ["RAFTQUEUE_WEBHOOK_SECRET_FILE"] = "/run/secrets/webhook",
+            ["RAFTQUEUE_WEBHOOK_HEADERS"] = "Authorization: Bearer 0123456789abcdef",
             ["REDIS_URL"] = "redis://localhost",
         };
         (await Run.ToEndAsync(environment, null, ["work", "environment", "--token", "t", "--once", "--", "env"])).Ok();

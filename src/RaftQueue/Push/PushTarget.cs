@@ -8,6 +8,9 @@ internal sealed class PushTarget
     /// <summary>Shorter values, such as a version number, would also match ordinary text.</summary>
     private const int MinSecretLength = 8;
 
+    /// <summary>A result is data, which a false match would corrupt, as with a word of the path.</summary>
+    private const int MinSecretLengthInResults = 16;
+
     /// <summary>The path and the query may contain a secret, so messages name only the host and port.</summary>
     public required Uri Url { get; init; }
 
@@ -24,10 +27,14 @@ internal sealed class PushTarget
     public X509Certificate2Collection? Authorities { get; init; }
 
     /// <summary>Removes the extra headers' values and parts of the URL, because error pages often repeat the request.</summary>
-    public string Redact(string text) =>
+    public string Redact(string text) => Redact(text, MinSecretLength);
+
+    public string RedactResult(string text) => Redact(text, MinSecretLengthInResults);
+
+    private string Redact(string text, int minLength) =>
         Headers
             .SelectMany(header => header.Value.Split(' ').Prepend(header.Value))
             .Concat(Url.PathAndQuery.Split('/', '?', '&', '=').SelectMany(part => new[] { part, Uri.UnescapeDataString(part) }))
-            .Where(secret => secret.Length >= MinSecretLength)
+            .Where(secret => secret.Length >= minLength)
             .Aggregate(text, (rest, secret) => rest.Replace(secret, "***", StringComparison.Ordinal));
 }

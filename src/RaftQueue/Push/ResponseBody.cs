@@ -15,7 +15,12 @@ internal static class ResponseBody
     private const int MaxErrorBytes = 32 * 1024;
 
     /// <summary>The work is done, so a body that cannot be stored intact is dropped instead of failing the job.</summary>
-    public static async Task<JobOutcome> ReadResultAsync(HttpContent content, string jobId, CancellationToken cancellationToken)
+    public static async Task<JobOutcome> ReadResultAsync(
+        HttpContent content,
+        PushTarget target,
+        string jobId,
+        CancellationToken cancellationToken
+    )
     {
         await using Stream stream = await content.ReadAsStreamAsync(cancellationToken);
         ReadOnlyMemory<byte> body = await ReadAsync(stream, WorkRun.MaxResultBytes, cancellationToken);
@@ -33,7 +38,12 @@ internal static class ResponseBody
             return JobOutcome.Done();
         }
 
-        string text = Encoding.UTF8.GetString(body.Span);
+        string received = Encoding.UTF8.GetString(body.Span);
+        string text = target.RedactResult(received);
+        if (text != received)
+            Console.Error.WriteLine(
+                $"raftqueue: {jobId}: the response repeats a header or a part of the URL, which was redacted"
+            );
         JsonText result = JsonText.TryParse(text, out JsonText json, out _) ? json : JsonText.FromString(text);
         return new JobOutcome.Success(result) { FallbackResult = default(JsonText) };
     }

@@ -91,6 +91,7 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, AttemptFiles f
     {
         string name = variable.Replace("__", ":", StringComparison.Ordinal).ToUpperInvariant();
         return name is "RAFTQUEUE_TOKEN" or "RAFTQUEUE_TOKEN_FILE" or "RAFTQUEUE_DATABASE"
+            || name.StartsWith("RAFTQUEUE_WEBHOOK_", StringComparison.Ordinal)
             || name.StartsWith("RAFTQUEUE:", StringComparison.Ordinal)
             || name.StartsWith("KESTREL:CERTIFICATES:", StringComparison.Ordinal);
     }

@@ -10,6 +10,7 @@ using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
+using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Server.Endpoints;
 
@@ -84,6 +85,8 @@ internal static class ScheduleEndpoints
         ShardOutcomes outcomes = await sent;
         if (Outcomes.Rejected(outcomes) is { } rejected)
             return rejected;
+        if (request.Warning is { } warning)
+            ServerLog.SuspiciousSchedule(context.Server.Logger, Encoding.ASCII.GetString(name), warning);
         context.MarkDecided(outcomes.Decided);
         bool isMoved = outcomes.AppliedCount > 1;
         var put = new ResourceOutcome(outcomes.Overall);

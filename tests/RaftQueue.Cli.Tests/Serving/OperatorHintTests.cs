@@ -40,4 +40,14 @@ public sealed class OperatorHintTests
 
         Assert.Matches("1 job", (await node.CommandAsync("jobs", "cancel", "mail", "--state", "ready", "--state", "dead")).Ok());
     }
+
+    [Fact]
+    public async Task ANumericWeekdayInQuartzsFormCausesAWarning()
+    {
+        using var node = new ServedNode(1);
+        await ServedNode.StartClusterAsync(node);
+        Run.Result result = await node.CommandAsync("schedules", "set", "daily", "--queue", "q", "--cron", "0 0 9 ? * 2-6");
+        result.Ok();
+        Assert.Contains("whereas Quartz counts from 1", result.Error, StringComparison.Ordinal);
+    }
 }

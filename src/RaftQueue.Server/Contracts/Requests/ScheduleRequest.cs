@@ -28,6 +28,9 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
     /// <summary>The parsed schedule. It is complete only if the body is valid.</summary>
     public ScheduleDefinition? Definition { get; private set; }
 
+    /// <inheritdoc cref="Cron.WarningFor"/>
+    public string? Warning => Cron.WarningFor(_cron);
+
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
     {
@@ -128,7 +131,13 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
         }
         else if (!Recurrence.TryFromCron(_cron, _dayMatch ?? default, zone, out Recurrence? recurrence, out string error))
         {
-            _errors.Add("cron", error);
+            string last = _cron.TrimEnd().Split(' ', '\t')[^1];
+            _errors.Add(
+                "cron",
+                Recurrence.TryFindZone(last, out _)
+                    ? $"{last} is a time zone. Remove it, and set it as the schedule's time zone."
+                    : error
+            );
         }
         else if (recurrence.Next(0, 1).Count == 0)
         {

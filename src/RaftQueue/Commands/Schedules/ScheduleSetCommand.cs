@@ -91,7 +91,10 @@ internal static class ScheduleSetCommand
                     + "Use a token that was created with --payloads, or delete the schedule and set it again."
             );
         NewSchedule schedule = Changed(run.Parsed, current);
-        return await SchedulesCommand.ConfirmAsync(run, await run.Client.PutScheduleAsync(name, schedule));
+        ScheduleInfo stored = await run.Client.PutScheduleAsync(name, schedule);
+        if (Runtime.Cron.WarningFor(schedule.Cron) is { } warning)
+            Console.Error.WriteLine($"raftqueue: warning: {warning}");
+        return await SchedulesCommand.ConfirmAsync(run, stored);
     }
 
     /// <summary>Merges the command-line options into a schedule.</summary>

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace RaftQueue.Cli.Tests;
 
 /// <summary>Checks what the commands report to an operator who needs to free up space.</summary>
@@ -49,5 +51,50 @@ public sealed class OperatorHintTests
         Run.Result result = await node.CommandAsync("schedules", "set", "daily", "--queue", "q", "--cron", "0 0 9 ? * 2-6");
         result.Ok();
         Assert.Contains("whereas Quartz counts from 1", result.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ALeaderWhoseAddressIsOnlyValidInsideTheClusterIsNotCalledUnresponsive()
+    {
+        string leader = $"http://127.0.0.1:{Scratch.FreePorts(1)}";
+        using var server = new FixedResponseServer("")
+        {
+            Cluster =
+                $$"""{"clusterId":"c","nodeId":1,"shards":[{"leader":2,"members":[{"id":1},{"id":2,"http":"{{leader}}"}]}]}""",
+        };
+        Assert.Matches(
+            $"could not query it at {leader}.*--server",
+            (await Run.ToEndAsync("cluster", "--server", server.Address)).Ok()
+        );
+    }
+
+    /// <summary>A removed node exits at once if it starts with its old data directory.</summary>
+    [Fact]
+    public async Task AddingANodeThatDoesNotConnectAsksForAnEmptyDirectory()
+    {
+        using var node = new ServedNode(1);
+        await ServedNode.StartClusterAsync(node);
+        string peer = $"127.0.0.1:{Scratch.FreePorts(1)}";
+        using Process add = Run.Start(
+            null,
+            "cluster",
+            "add",
+            "2",
+            "--peer",
+            peer,
+            "--http",
+            "http://127.0.0.1:1",
+            "--server",
+            node.Http
+        );
+        try
+        {
+            string? progress = await add.StandardError.ReadLineAsync().WaitAsync(Run.DefaultTimeout);
+            Assert.Contains("an empty data directory", progress, StringComparison.Ordinal);
+        }
+        finally
+        {
+            add.Kill();
+        }
     }
 }

@@ -92,8 +92,11 @@ internal static class ClusterCommand
             }
 
             table.Write();
-            if (atLeader is null && shard.Leader is not null)
-                Console.Out.WriteLine("  The leader did not respond, so the progress of the other members is unknown.");
+            if (atLeader is null && shard.Members.FirstOrDefault(member => member.Id == shard.Leader) is { } unreached)
+                Console.Out.WriteLine(
+                    $"  Only the leader knows the members' progress, and this command could not query it at {unreached.Http}. "
+                        + "If it has another address from here, pass that as --server."
+                );
         }
     }
 

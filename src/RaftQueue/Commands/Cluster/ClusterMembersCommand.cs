@@ -79,8 +79,7 @@ internal static class ClusterMembersCommand
                 progress.Show(
                     isConnected
                         ? $"node {id} is a learner and is catching up …"
-                        : $"node {id} was added but is not connected yet: "
-                            + $"start it with Join set to true and the current Members …"
+                        : $"node {id} is not connected: start it with Join, the current Members and an empty data directory …"
                 );
             }
 

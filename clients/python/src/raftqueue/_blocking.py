@@ -9,9 +9,10 @@ import io
 import os
 import socket
 import ssl
+import threading
 import time
 import weakref
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Coroutine, Iterator, Sequence
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
@@ -194,7 +195,7 @@ class BlockingConnections:
 def _connect(host: str, port: int, timeout_seconds: float, watch: NodeWatch | None) -> _WatchedSocket:
     """Like `socket.create_connection`, but also times out when `watch` leaves the node."""
     failure = OSError(f"{host} has no address")
-    for family, kind, protocol, _, address in socket.getaddrinfo(host, port, 0, socket.SOCK_STREAM):
+    for family, kind, protocol, _, address in _look_up(host, port, watch):
         try:
             with contextlib.ExitStack() as on_failure:
                 connecting = on_failure.enter_context(socket.socket(family, kind, protocol))
@@ -210,6 +211,36 @@ def _connect(host: str, port: int, timeout_seconds: float, watch: NodeWatch | No
             escalate_interruption(error)
             failure = error
     raise failure
+
+
+def _look_up(host: str, port: int, watch: NodeWatch | None) -> Sequence[Any]:
+    """Times out when `watch` leaves the node. A lookup cannot be interrupted, so it then finishes on its own thread."""
+    results: list[Sequence[Any] | Exception] = []
+
+    def run() -> None:
+        try:
+            results.append(socket.getaddrinfo(host, port, 0, socket.SOCK_STREAM))
+        except Exception as error:  # The caller raises it.
+            results.append(error)
+
+    if watch is None or not _try_start(thread := threading.Thread(target=run, name="raftqueue-lookup", daemon=True)):
+        return socket.getaddrinfo(host, port, 0, socket.SOCK_STREAM)
+    while not results:
+        if watch.should_leave():
+            raise TimeoutError
+        thread.join(CHECK_INTERVAL_SECONDS)
+    if isinstance(results[0], Exception):
+        raise results[0]
+    return results[0]
+
+
+def _try_start(thread: threading.Thread) -> bool:
+    try:
+        thread.start()
+    except RuntimeError as error:  # An exiting interpreter starts no threads.
+        escalate_interruption(error)
+        return False
+    return True
 
 
 def _finish_connecting(connecting: socket.socket) -> None:

@@ -5,6 +5,7 @@ import socket
 import ssl
 import subprocess
 import tempfile
+import threading
 import time
 from unittest.mock import patch
 
@@ -31,6 +32,25 @@ class ClientTests(Case):
         with patch.object(socket, "getaddrinfo", slow_lookup):
             await self.connect(SERVER.replace("127.0.0.1", "localhost"), retry_for=0).enqueue(self.queue, 1)
         self.assertEqual([1], self.payloads())
+
+    async def test_a_blocking_client_leaves_a_node_whose_name_lookup_hangs(self):
+        released, timed_out = threading.Event(), threading.Event()
+        self.addCleanup(released.set)
+
+        def silent_lookup(host, *arguments, lookup=socket.getaddrinfo):
+            if host != "localhost":
+                return lookup(host, *arguments)
+            if not released.wait(PATIENCE_SECONDS):
+                timed_out.set()
+            raise socket.gaierror(socket.EAI_AGAIN, "Temporary failure in name resolution")
+
+        with (
+            patch.object(socket, "getaddrinfo", silent_lookup),
+            patch("random.randrange", return_value=0),
+            raftqueue.Client([SERVER.replace("127.0.0.1", "localhost"), SERVER]) as client,
+        ):
+            await asyncio.to_thread(client.enqueue, self.queue, 1)
+        self.assertEqual(([1], False), (self.payloads(), timed_out.is_set()))
 
     async def test_calls_that_wait_for_a_connection_to_a_frozen_node_are_not_sent(self):
         frozen = await self.proxy(lambda _: "freeze")

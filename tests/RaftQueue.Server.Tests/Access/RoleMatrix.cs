@@ -34,7 +34,7 @@ internal static class RoleMatrix
         new("GET /v1/session", Any),
         new("DELETE /v1/session", Any),
         new("POST /v1/queues/{queue}/jobs", Enqueue, "{}", "$queue"),
-        new("GET /v1/jobs", Read),
+        new("GET /v1/jobs", "read complete") { Query = "?queue=$queue&uniqueKey=k" },
         // The read role also needs the payloads permission.
         new("GET /v1/jobs/{id}/logs", Enqueue, null, "$job") { AuditedRole = Read },
         new("GET /v1/jobs/{id}", "read enqueue", null, "$job"),
@@ -181,6 +181,9 @@ internal static class RoleMatrix
 
         /// <summary>Text in the response that shows that the request took effect.</summary>
         public string Shows { get; init; } = "";
+
+        /// <summary>The query string with which every role suffices.</summary>
+        public string Query { get; init; } = "";
 
         public bool NeedsAllQueues { get; init; }
 

@@ -90,7 +90,7 @@ public sealed class RoleMatrixTests(SecuredCluster cluster) : IClassFixture<Secu
             string? token = row.NeedsAllQueues && role is not null ? $"{role}-all" : role;
             (string outcome, string text) = await protocol.Send(
                 token is null ? cluster.Admin.As(null) : _clients[token],
-                action,
+                action + await resources.ExpandAsync(row.Query),
                 body
             );
             string expected =

@@ -28,6 +28,11 @@ render() { # render [HELM-OPTION…]: prints a JSON object with the last resourc
     python3 -c 'import json, sys, yaml; print(json.dumps({r["kind"]: r for r in yaml.safe_load_all(sys.stdin) if r}))'
 }
 
+notes_warn() { # notes_warn COUNT [HELM-OPTION…]: the notes name that many protections as off
+  helm install raftqueue "$chart" --dry-run=client --set image.repository=raftqueue,secretName=raftqueue \
+    "${@:2}" >"$scratch/notes" && [ "$(grep -c ' is off, so ' "$scratch/notes")" -eq "$1" ]
+}
+
 pods_satisfy() { # pods_satisfy JQ-CONDITION: "selects" tests a selector against the pusher's labels
   render --set-json 'networkPolicy.clients=[]' |
     quietly jq -e ".Deployment.spec.template.metadata.labels as \$labels | def selects: \$labels + . == \$labels; $1"
@@ -74,6 +79,8 @@ quietly openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=endpoint -addext sub
 python3 tests/integration/platform/endpoint.py $((port + 10)) "$scratch/private.ca.crt" "$scratch/key" 2>"$scratch/endpoint.log" &
 endpoint_pid=$!
 
+check "the notes say that TLS and the network policy are off" notes_warn 3
+check "the notes omit what is on" notes_warn 0 --set tls.httpsSecretName=t,tls.peerSecretName=t,networkPolicy.enabled=true
 check "only the Deployment selects the pusher's pods" pods_satisfy '(.Deployment.spec.selector.matchLabels | selects) and
   ([.Service.spec.selector, (.StatefulSet, .PodDisruptionBudget | .. | .matchLabels? // empty)] | any(selects) | not)'
 check "the NetworkPolicy admits the pusher only to the client port" pods_satisfy \

@@ -39,14 +39,10 @@ internal sealed class ConcurrencyWindow(int maxSize)
     }
 
     /// <summary>Call this while the failed request still counts as in flight.</summary>
-    public void Decrease(long nowMs, bool mayPause = true)
+    public void Decrease(long nowMs)
     {
-        if (!mayPause)
-        {
-            (ProbeIntervalMs, _nextProbeAtMs) = (0, 0);
-        }
         // Requests that fail together are not probes, so a short outage does not cause the longest pause.
-        else if (Size == 1 && InFlight == 1)
+        if (Size == 1 && InFlight == 1)
         {
             ProbeIntervalMs = Math.Clamp(2 * ProbeIntervalMs, MinProbeIntervalMs, MaxProbeIntervalMs);
             _nextProbeAtMs = nowMs + ProbeIntervalMs;

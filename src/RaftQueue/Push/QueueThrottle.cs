@@ -90,8 +90,7 @@ internal sealed class QueueThrottle(int concurrency, Func<bool> isEndpointDown, 
 
     /// <summary>Records a request that did not succeed.</summary>
     /// <param name="overload">The sign that the endpoint is overloaded or down, or null if only the job is affected.</param>
-    /// <param name="mayPause">Whether the queue may slow down further than to one request at a time.</param>
-    public void OnFailed(string queue, TimeSpan duration, string? overload, bool mayPause = true)
+    public void OnFailed(string queue, TimeSpan duration, string? overload)
     {
         lock (_windows)
         {
@@ -101,7 +100,7 @@ internal sealed class QueueThrottle(int concurrency, Func<bool> isEndpointDown, 
                 return;
             ConcurrencyWindow window = WindowOf(queue);
             string before = Describe(window);
-            window.Decrease(Environment.TickCount64, mayPause);
+            window.Decrease(Environment.TickCount64);
             if (Describe(window) is var after && after != before)
                 log.WriteLine($"raftqueue: {queue} slows down to {after} after {overload}");
         }

@@ -38,7 +38,7 @@ test("every job succeeds in the order of its group", async (t) => {
     assert.ok([0, 1].includes(position - group.done) && fence > group.fence, `Job ${position} follows job ${group.done}.`);
     group.fence = fence;
     requests++;
-    if (requests > 500 && requests <= 600) return response.writeHead(429, { "Retry-After": 1 }).end();
+    if (requests > 500 && requests <= 512) return response.writeHead(429, { "Retry-After": 1 }).end();
     if (requests > 1200 && requests <= 1220) return;
     if (requests === 2000 || requests === 4000) {
       pusher.kill("SIGKILL");

@@ -47,14 +47,25 @@ for (const [name, handle, slowsDown, job] of [
   });
 }
 
-for (const [status, lastChange] of [[409], [429, "a concurrency of 1"], [503, "a concurrency of 1"]]) {
-  test(`${status} with Retry-After leads to ${lastChange ?? "no slowdown"}, and never to a pause`, async (t) => {
-    const queue = await enqueueMany(300);
-    await listen(t, reply(status, "", { "Retry-After": 3600 }));
-    const pusher = work(t, [queue, "--url", url, "--concurrency", "10"]);
-    await until(async () => (await countsOf(queue)).scheduled === 300);
-    assert.equal([...pusher.output.matchAll(/slows down to (.*) after/g)].at(-1)?.[1], lastChange);
-  });
+test("409 with Retry-After affects no other job", async (t) => {
+  const queue = await enqueueMany(300);
+  await listen(t, reply(409, "", { "Retry-After": 3600 }));
+  const pusher = work(t, [queue, "--url", url, "--concurrency", "10"]);
+  await until(async () => (await countsOf(queue)).scheduled === 300);
+  assert.doesNotMatch(pusher.output, /slows down/);
+});
+
+for (const status of [429, 503]) {
+  for (const headers of [{}, { "Retry-After": 3600 }]) {
+    test(`${status} with the headers ${JSON.stringify(headers)} slows the queue down to single probes`, async (t) => {
+      const queue = await enqueueMany(300);
+      let requests = 0;
+      await listen(t, (response) => reply(status, String(++requests), headers)(response));
+      const pusher = work(t, [queue, "--url", url, "--concurrency", "10"]);
+      await until(() => pusher.output.includes("slows down to one request every 1 s") || requests >= 300);
+      assert.ok(requests <= 30, `${requests} requests were rejected.`);
+    });
+  }
 }
 
 test("an application that disappears during a fast backlog costs few attempts", async (t) => {

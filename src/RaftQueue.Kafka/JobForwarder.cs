@@ -62,9 +62,12 @@ internal sealed class JobForwarder : IDisposable
         using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(abort);
         await using CancellationTokenRegistration stopping = _stop.Token.Register(() => giveUp.CancelAfter(Patience));
         await using CancellationTokenRegistration signaled = stop.Register(_stop.Cancel);
-        await Task.WhenAll(topics.Select(route => RunWorkerAsync(client, route.Key, route.Value, giveUp.Token)));
+        Task workers = Task.WhenAll(topics.Select(route => RunWorkerAsync(client, route.Key, route.Value, giveUp.Token)));
+        if (await Task.WhenAny(workers, _kafka.Failed) != workers)
+            await _stop.CancelAsync();
+        await workers;
         Colored.WriteError($"jobs forwarded: {Interlocked.Read(ref _forwarded)}");
-        if ((_failure ?? _undelivered.Values.FirstOrDefault()) is not { } failure)
+        if ((_failure ?? _kafka.FatalError ?? _undelivered.Values.FirstOrDefault()) is not { } failure)
             return;
         // Otherwise, a drain that is repeated at once would find no ready job, and succeed.
         await Task.Delay(_retries.UntilLast, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -9,8 +9,8 @@ internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, s
 {
     private static readonly TimeSpan MetadataTimeout = TimeSpan.FromSeconds(2);
 
+    private readonly TaskCompletionSource<Error> _fatalError = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile string? _lastError;
-    private volatile Error? _fatalError;
 
     /// <summary>The most recent error, which explains why a request has no response yet.</summary>
     public string? LastError
@@ -19,8 +19,11 @@ internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, s
         set => _lastError = value;
     }
 
-    /// <summary>The error that has stopped a client. Its pending records then fail without naming the cause.</summary>
-    public Error? FatalError => _fatalError;
+    /// <summary>The error after which a client cannot continue. Its records then fail or wait without naming the cause.</summary>
+    public Error? FatalError => _fatalError.Task.IsCompleted ? _fatalError.Task.Result : null;
+
+    /// <summary>Completes when there is a <see cref="FatalError"/>.</summary>
+    public Task Failed => _fatalError.Task;
 
     /// <summary>The name of librdkafka's partitioner. The default assigns keys like Kafka's Java client.</summary>
     public string Partitioner => settings.GetValueOrDefault("partitioner", "murmur2_random");
@@ -80,6 +83,18 @@ internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, s
     /// <summary>Discards librdkafka's log, because everything relevant is also reported as an error.</summary>
     private static void IgnoreLog(IClient client, LogMessage message) { }
 
+    /// <summary>
+    /// Recognizes rejected credentials and certificates, which librdkafka would retry forever. It uses the same codes if the
+    /// connection breaks during a handshake, and a SASL error then quotes one of its own, which all begin with "Local:".
+    /// </summary>
+    private static bool IsAuthenticationFailure(Error error) =>
+        error.Code switch
+        {
+            ErrorCode.Local_Authentication => !error.Reason.Contains("Local:", StringComparison.Ordinal),
+            ErrorCode.Local_Ssl => error.Reason.Contains("certificate", StringComparison.Ordinal),
+            _ => false,
+        };
+
     private ClientConfig CopySettings() => new(settings.ToDictionary(StringComparer.Ordinal)) { BootstrapServers = brokers };
 
     private void OnError(IClient client, Error error)
@@ -87,7 +102,7 @@ internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, s
         // "All brokers are down" is less informative than the preceding error.
         if (error.Code != ErrorCode.Local_AllBrokersDown)
             _lastError = error.Reason;
-        if (error.IsFatal)
-            _fatalError ??= error;
+        if (error.IsFatal || IsAuthenticationFailure(error))
+            _fatalError.TrySetResult(error);
     }
 }

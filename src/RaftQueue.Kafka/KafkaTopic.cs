@@ -62,6 +62,8 @@ internal sealed class KafkaTopic : IDisposable
                     || exception.Error.Code is ErrorCode.LeaderNotAvailable or ErrorCode.NotLeaderForPartition
                 )
             {
+                if (_kafka.FatalError is { } fatal)
+                    throw new KafkaException(fatal, exception);
                 _outage.Report(_kafka.LastError ?? exception.Error.Reason);
                 await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
             }
@@ -136,7 +138,7 @@ internal sealed class KafkaTopic : IDisposable
 
     private void Flush(CancellationToken cancellationToken)
     {
-        while (Volatile.Read(ref _unconfirmed) > 0)
+        while (Volatile.Read(ref _unconfirmed) > 0 && _kafka.FatalError is null)
         {
             if (_producer.Flush(OperationTimeout) == 0)
                 continue;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text;
@@ -32,6 +33,9 @@ internal sealed class MockKafka : IDisposable
         Produce = 0,
         Fetch = 1,
         FindCoordinator = 10,
+        SaslHandshake = 17,
+        ApiVersions = 18,
+        SaslAuthenticate = 36,
     }
 
     public string Brokers { get; }
@@ -102,6 +106,27 @@ internal sealed class MockKafka : IDisposable
         var set = (delegate* unmanaged<nint, byte*, int, int, ErrorCode>)Export("rd_kafka_mock_partition_set_leader");
         fixed (byte* name = Encoding.UTF8.GetBytes(topic + '\0'))
             Assert.Equal(ErrorCode.NoError, set(Cluster(), name, partition, broker));
+    }
+
+    public IPEndPoint AddressOf(int broker)
+    {
+        BrokerMetadata found = _admin.GetMetadata(Run.DefaultTimeout).Brokers.Single(each => each.BrokerId == broker);
+        return new IPEndPoint(IPAddress.Parse(found.Host), found.Port);
+    }
+
+    /// <summary>Directs the clients of a broker to another port on loopback.</summary>
+    public unsafe void Advertise(int broker, int port)
+    {
+        var set = (delegate* unmanaged<nint, int, byte*, int, void>)Export("rd_kafka_mock_broker_set_host_port");
+        fixed (byte* host = "127.0.0.1\0"u8)
+            set(Cluster(), broker, host, port);
+    }
+
+    /// <summary>Sets the newest version of a request that the brokers support.</summary>
+    public unsafe void SetVersion(Request request, short version)
+    {
+        var set = (delegate* unmanaged<nint, Request, short, short, ErrorCode>)Export("rd_kafka_mock_set_apiversion");
+        Assert.Equal(ErrorCode.NoError, set(Cluster(), request, 0, version));
     }
 
     /// <summary>Returns the partition to which librdkafka assigns each key in a new topic.</summary>

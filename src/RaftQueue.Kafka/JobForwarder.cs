@@ -23,6 +23,7 @@ internal sealed class JobForwarder : IDisposable
     private readonly KafkaClients _kafka;
     private readonly bool _drains;
     private readonly IProducer<string?, byte[]?> _producer;
+    private readonly Lazy<IProducer<string?, byte[]?>> _unbatchedProducer;
     private readonly Outage _outage = new("Kafka");
     private readonly CancellationTokenSource _stop = new();
     private readonly RetrySchedule _retries = new();
@@ -40,11 +41,14 @@ internal sealed class JobForwarder : IDisposable
         (_kafka, _drains) = (kafka, drains);
         // A key's next record is not leased until this one is confirmed, so lingering would only slow the key down.
         _producer = kafka.CreateProducer(lingerMs: 0, DeliveryTimeoutMs);
+        _unbatchedProducer = new(() => kafka.CreateProducer(lingerMs: 0, DeliveryTimeoutMs, batches: false));
     }
 
     public void Dispose()
     {
         _producer.Dispose();
+        if (_unbatchedProducer.IsValueCreated)
+            _unbatchedProducer.Value.Dispose();
         _stop.Dispose();
     }
 
@@ -105,6 +109,7 @@ internal sealed class JobForwarder : IDisposable
                 or ErrorCode.RecordListTooLarge
                 or ErrorCode.InvalidRecord
                 or ErrorCode.InvalidMsg
+                or ErrorCode.Local_InvalidDifferentRecord
                 or ErrorCode.Local_QueueFull;
 
     /// <summary>Each queue has its own worker, so that an unavailable topic cannot take the slots of the others.</summary>
@@ -143,7 +148,7 @@ internal sealed class JobForwarder : IDisposable
                 return Postpone(job, partitions.Topic, new Error(ErrorCode.Local_MsgTimedOut, unavailable));
             try
             {
-                DeliveryResult<string?, byte[]?> stored = await _producer.ProduceAsync(target, RecordOf(job), cancellationToken);
+                DeliveryResult<string?, byte[]?> stored = await ProduceAsync(target, job, cancellationToken);
                 partitions.OnConfirmed(stored.Partition);
                 break;
             }
@@ -165,6 +170,23 @@ internal sealed class JobForwarder : IDisposable
         _undelivered.TryRemove(job.Id, out _);
         Interlocked.Increment(ref _forwarded);
         return JobOutcome.Done();
+    }
+
+    /// <summary>A broker rejects a whole batch for its size or for one invalid record, so each is then sent alone.</summary>
+    private async Task<DeliveryResult<string?, byte[]?>> ProduceAsync(
+        TopicPartition target,
+        JobInfo job,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return await _producer.ProduceAsync(target, RecordOf(job), cancellationToken);
+        }
+        catch (KafkaException exception) when (ConcernsOneRecord(exception.Error))
+        {
+            return await _unbatchedProducer.Value.ProduceAsync(target, RecordOf(job), cancellationToken);
+        }
     }
 
     private async Task<JobOutcome> OnRejectedAsync(JobInfo job, string topic, Error error)

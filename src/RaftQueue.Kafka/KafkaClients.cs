@@ -51,8 +51,9 @@ internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, s
     /// <summary>Creates a producer that confirms a record once all in-sync replicas have it.</summary>
     /// <param name="lingerMs">How long a record waits for others to share its request, unless the settings specify that.</param>
     /// <param name="timeoutMs">When an unconfirmed record fails, unless the settings specify that. With 0, it never does.</param>
+    /// <param name="batches">Whether several records may share a batch.</param>
     /// <exception cref="InvalidOperationException">A setting is unknown or has an invalid value.</exception>
-    public IProducer<string?, byte[]?> CreateProducer(double? lingerMs = null, int timeoutMs = 0)
+    public IProducer<string?, byte[]?> CreateProducer(double? lingerMs = null, int timeoutMs = 0, bool batches = true)
     {
         var config = new ProducerConfig(CopySettings())
         {
@@ -69,6 +70,8 @@ internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, s
         config.MessageMaxBytes ??= 100_000_000;
         // keep batches small, because a broker rejects all records of a batch that exceeds its size limit
         config.BatchSize ??= 100_000;
+        if (!batches)
+            config.BatchNumMessages = 1;
         return new ProducerBuilder<string?, byte[]?>(config).SetErrorHandler(OnError).SetLogHandler(IgnoreLog).Build();
     }
 

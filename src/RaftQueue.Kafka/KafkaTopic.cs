@@ -124,16 +124,23 @@ internal sealed class KafkaTopic : IDisposable
         _tooLarge.Clear();
         foreach (JobRecord record in tooLarge)
         {
+            // A broker applies its limit to a whole batch.
+            if (TrySendAlone(record, cancellationToken))
+                continue;
             Colored.WriteError(
                 $"job {record.Job} of queue {record.Queue} is too large for the topic and is published without its content."
             );
-            Send(record.WithoutContent());
+            if (!TrySendAlone(record.WithoutContent(), cancellationToken))
+                throw new KafkaException(ErrorCode.MsgSizeTooLarge);
         }
+    }
 
-        if (tooLarge.Length > 0)
-            Flush(cancellationToken);
-        if (!_tooLarge.IsEmpty)
-            throw new KafkaException(ErrorCode.MsgSizeTooLarge);
+    /// <summary>Returns false if the record is too large. No other record may be unconfirmed.</summary>
+    private bool TrySendAlone(JobRecord record, CancellationToken cancellationToken)
+    {
+        Send(record);
+        Flush(cancellationToken);
+        return !_tooLarge.TryDequeue(out _);
     }
 
     private void Flush(CancellationToken cancellationToken)

@@ -10,7 +10,6 @@ internal sealed class RetrySchedule
     private const int MinSpacingMs = 2;
 
     private readonly Lock _lock = new();
-    private long _nextTurnMs;
     private long _lastDueMs;
 
     /// <summary>The time until all jobs are due again.</summary>
@@ -21,11 +20,8 @@ internal sealed class RetrySchedule
         lock (_lock)
         {
             long now = Environment.TickCount64;
-            _nextTurnMs = Math.Max(_nextTurnMs + MinSpacingMs, now + MinDelayMs);
-            // A broker rejects a whole batch. The random part separates the valid records of that batch from the invalid one.
-            long dueMs = _nextTurnMs + Random.Shared.Next(MinDelayMs);
-            _lastDueMs = Math.Max(_lastDueMs, dueMs);
-            return TimeSpan.FromMilliseconds(dueMs - now);
+            _lastDueMs = Math.Max(_lastDueMs + MinSpacingMs, now + MinDelayMs);
+            return TimeSpan.FromMilliseconds(_lastDueMs - now);
         }
     }
 }

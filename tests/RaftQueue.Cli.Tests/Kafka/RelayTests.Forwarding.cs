@@ -107,13 +107,13 @@ public sealed partial class RelayTests
     }
 
     [Theory]
-    [InlineData(ErrorCode.TopicAuthorizationFailed, "--drain=false")]
-    [InlineData(ErrorCode.MsgSizeTooLarge, "--drain")]
-    public async Task TheForwarderReleasesItsJobsAndFailsIfItCannotContinue(ErrorCode error, string option)
+    [InlineData(ErrorCode.TopicAuthorizationFailed, 1, "--drain=false")]
+    [InlineData(ErrorCode.MsgSizeTooLarge, 2, "--drain")] // The record is also rejected when it is sent alone.
+    public async Task TheForwarderReleasesItsJobsAndFailsIfItCannotContinue(ErrorCode error, int count, string option)
     {
         string name = error.ToString();
         string[] jobs = await EnqueueWithOneAttemptAsync(name, "ada", "ada");
-        _kafka.Reject(MockKafka.Request.Produce, error, 1);
+        _kafka.Reject(MockKafka.Request.Produce, error, count);
         using Relay forwarder = Start(name, "--forward", name, option);
         await forwarder.WaitForOutputAsync($"Kafka: topic {name}, job {jobs[0]}");
         Assert.Equal(1, await forwarder.ExitAsync());

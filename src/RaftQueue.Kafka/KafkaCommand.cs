@@ -58,10 +58,7 @@ internal static class KafkaCommand
     public static async Task<int> RunAsync(string[] args)
     {
         var cluster = new ClientSettings();
-        var root = new RootCommand(
-            "Publishes finished jobs, or forwards queues, to Kafka, at least once. Runs until Ctrl-C. "
-                + "This tool is a preview, and has been tested only against mock brokers."
-        )
+        var root = new RootCommand("Publishes finished jobs, or forwards queues, to Kafka, at least once. Runs until Ctrl-C.")
         {
             Address,
             Forward,

@@ -57,6 +57,11 @@ public sealed class OpenApiValidationTests
         Assert.Contains(expected, failure.Message, StringComparison.Ordinal);
     }
 
+    /// <summary>A job's schema is open and requires nothing, so it could also match a batch.</summary>
+    [Fact]
+    public void ABatchMatchesOnlyOneFormOfAnEnqueueRequest() =>
+        Assert.Empty(OpenApiContract.CheckSchema("EnqueueRequest", """{"jobs":[{"payload":1}]}"""u8.ToArray()));
+
     [Fact]
     public void EveryErrorCodeIsDocumented()
     {

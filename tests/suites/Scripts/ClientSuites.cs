@@ -16,7 +16,7 @@ public sealed class ClientSuites(ITestOutputHelper output) : ScriptSuite(output)
     public void Resume() => Script("tests/integration/resume/run.sh", needs: Clients);
 
     [Fact, Suite("generated-client", Tier.All)]
-    public void GeneratedClient() => Script("tests/integration/generated-client/run.sh");
+    public void GeneratedClient() => Script("tests/integration/generated-client/run.sh", needs: "curl npm");
 
     [Fact, Suite("aot", Tier.All)]
     public void Aot() => Script("tests/integration/aot/run.sh");

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Extracts the newest release in tests/previous-release.txt from the repository's history, builds the requested parts, and prints
-# the directory, which is a cache. The parts are "program", the native executable in out/program, and "packages", the libraries in
-# out/packages, without the server's assemblies that two of them bundle.
+# the directory, which is a cache. The parts are "program", the native executable in out/program; "packages", the libraries in
+# out/packages, without the server's assemblies that two of them bundle; and "embedded", the complete packages of an embedded node
+# in out/embedded. Their version is 0.0.0-COMMIT, so that NuGet's cache never mistakes them for a published release.
 #
 # Usage: previous-release.sh [--oldest | --version VERSION] [PART…]
 set -euo pipefail
@@ -26,6 +27,14 @@ packages() { # packages DIRECTORY
   local api
   for api in src/*/PublicAPI.Shipped.txt; do
     dotnet pack "$(dirname "$api")" -c Release -v q -nologo -o "$1" -p:TargetsForTfmSpecificBuildOutput=
+  done
+}
+
+embedded() { # embedded DIRECTORY
+  local name
+  for name in Client Extensions.Hosting Embedded; do
+    dotnet pack "src/RaftQueue.$name" -c Release -v q -nologo -o "$1" -p:PackageVersion="0.0.0-$commit" \
+      -p:RestoreLockedMode=false -p:NuGetLockFilePath=obj/suite.lock.json --artifacts-path out/embedded-artifacts
   done
 }
 

@@ -6,29 +6,12 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/nodes.sh
 . tests/scripts/prometheus.sh
+. tests/integration/embedded/packages.sh
 here=tests/integration/embedded
-log="$scratch/build.log"
-# NuGet caches packages by version, so every run has its own, and removes it afterwards.
-version="0.0.0-suite$$"
 
 clean_up() {
   ! mountpoint -q "$scratch/small" || umount "$scratch/small"
-  rm -rf "${NUGET_PACKAGES:-$HOME/.nuget/packages}"/raftqueue.*/"$version"
-}
-
-pack() {
-  local name
-  for name in Client Extensions.Hosting Embedded AspNetCore Hangfire Outbox Testing; do
-    dotnet pack "src/RaftQueue.$name" -c Release -v q -o "$scratch/packages" -p:PackageVersion="$version" \
-      -p:RestoreLockedMode=false -p:NuGetLockFilePath=obj/suite.lock.json --artifacts-path "$scratch/artifacts" || return 1
-  done
-}
-
-build() { # build NAME PROGRAM-FILE PACKAGE@VERSION…
-  local package source="$scratch/source/$1"
-  dotnet new web -n "App" -o "$source" --no-restore && { [ -z "$2" ] || cp "$2" "$source/Program.cs"; } || return 1
-  for package in "${@:3}"; do dotnet add "$source" package "${package%@*}" --version "${package#*@}" --no-restore || return 1; done
-  dotnet publish "$source" -v q -warnaserror -o "$scratch/$1" -p:RestoreAdditionalProjectSources="$scratch/packages"
+  remove_packages
 }
 
 sed -n '/^## Inside an ASP.NET Core application/,$p' docs/README.md |
@@ -36,7 +19,7 @@ sed -n '/^## Inside an ASP.NET Core application/,$p' docs/README.md |
 check "the quick start has at most 15 lines of code" [ "$(grep -c . "$scratch/Program.cs")" -le 15 ]
 # The scenarios pause queues and schedules through the dashboard, which is read-only in the quick start.
 sed -i 's|MapRaftQueueDashboard("/jobs"|&, o => o.AccessProvider = async _ => new() { CanOperate = true }|' "$scratch/Program.cs"
-pack >"$log" 2>&1 || abort "the packages are built" "$log"
+pack Client Extensions.Hosting Embedded AspNetCore Hangfire Outbox Testing >"$log" 2>&1 || abort "the packages are built" "$log"
 # The Hangfire application also shows that two packages with the server's assemblies can be used together.
 {
   build empty "" && build quick-start "$scratch/Program.cs" RaftQueue.{Embedded,AspNetCore}@"$version" &&

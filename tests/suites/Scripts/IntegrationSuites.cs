@@ -13,6 +13,9 @@ public sealed class IntegrationSuites(ITestOutputHelper output) : ScriptSuite(ou
     [Fact, Suite("embedded", Tier.All)]
     public void Embedded() => Script("tests/integration/embedded/run.sh", needs: "root python3");
 
+    [Fact, Suite("embedded-update", Tier.All)]
+    public void EmbeddedUpdate() => Script("tests/integration/embedded/update.sh", needs: "git curl");
+
     [Fact, Suite("examples", Tier.All)]
     public void Examples() => Script("tests/integration/examples/run.sh", needs: Clients);
 

@@ -10,7 +10,7 @@ public static class RaftQueueNodeExtensions
     /// <summary>
     /// Runs one durable node in this process, and registers its client as <c>AddRaftQueueClient</c> does. The node is not
     /// replicated, so its jobs are as safe as its disk. If the connection string <c>raftqueue</c> is set, the client uses that
-    /// cluster and no node runs. The embedded node is a preview, so its API and defaults may change in a minor release.
+    /// cluster and no node runs.
     /// </summary>
     /// <remarks>
     /// The node starts with the host or the client's first request, and stops after all other hosted services. It throws an

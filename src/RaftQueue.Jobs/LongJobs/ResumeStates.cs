@@ -42,6 +42,7 @@ internal sealed class ResumeStates(ShardState state) : JobStorePart(state)
         using var stored = new PooledBuffer(length);
         _jobs.Blobs.Read(_jobs.Run.ResumeState, stored.GetSpan(length));
         stored.Advance(length);
+        _entry.Work.AddJsonValues(stored.WrittenSpan.Count((byte)','));
         using var patched = new PooledBuffer(length + patch.Operations.Length);
         if (
             JsonPatch.TryApply(patch.Operations, stored.WrittenMemory, patched)

@@ -15,6 +15,7 @@ internal sealed class WorkMeter
 
     private const int PerStep = 2_048;
     private const int PerLogLine = 256;
+    private const int PerJsonValue = 640;
     private const int PerParsedByte = 16;
     private const int FreedBytesPerUnit = 16;
 
@@ -37,6 +38,8 @@ internal sealed class WorkMeter
     public void AddCopied(long bytes) => Total += bytes;
 
     public void AddParsed(long bytes) => Total += bytes * PerParsedByte;
+
+    public void AddJsonValues(long count) => Total += count * PerJsonValue;
 
     /// <summary>Counts stored bytes or, if the number is negative, freed ones.</summary>
     public void AddResized(long bytes) => Total += bytes > 0 ? bytes : -bytes / FreedBytesPerUnit;

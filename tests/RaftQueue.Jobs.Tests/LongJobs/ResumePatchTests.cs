@@ -129,6 +129,19 @@ public sealed class ResumePatchTests : IDisposable
         Assert.Equal(StepStates.After(fence, 2), cluster.Read(job).ResumeState);
     }
 
+    /// <summary>Each member takes far longer to parse than its few bytes suggest, even if the patch has no target.</summary>
+    [Fact]
+    public void OnePatchOfAStateWithManyMembersSpendsTheWorkBudget()
+    {
+        Begin();
+        string members = string.Join(',', Enumerable.Range(0, 100_000).Select(i => $"\"{i}\":0"));
+        var item = new ModelItem(_token) { LeaseMs = 1_000 };
+        _shard.Run(CommandType.Extend, ItemBodies.Of(CommandType.Extend, [item with { Resume = new($"{{{members}}}", 2) }]));
+        item = item with { Patch = new("""[{"op":"remove","path":"/none"}]""", 2, 3) };
+        string result = _shard.Run(CommandType.Extend, ItemBodies.Of(CommandType.Extend, [item, item]));
+        Assert.Equal(1, result.AsSpan().Count("Status = Ok"));
+    }
+
     private void Begin()
     {
         _shard.Enqueue("q", new PlainJob());

@@ -8,7 +8,7 @@ internal sealed class PushTarget
     /// <summary>Shorter values, such as a version number, would also match ordinary text.</summary>
     private const int MinSecretLength = 8;
 
-    /// <summary>A result is data, which a false match would corrupt, as with a word of the path.</summary>
+    /// <summary>A result is data, which a false match would corrupt, as with a word of the path or a media type.</summary>
     private const int MinSecretLengthInResults = 16;
 
     /// <summary>The path and the query may contain a secret, so messages name only the host and port.</summary>
@@ -27,14 +27,15 @@ internal sealed class PushTarget
     public X509Certificate2Collection? Authorities { get; init; }
 
     /// <summary>Removes the extra headers' values and parts of the URL, because error pages often repeat the request.</summary>
-    public string Redact(string text) => Redact(text, MinSecretLength);
+    public string Redact(string text) => Redact(text, static secret => secret.Length >= MinSecretLength);
 
-    public string RedactResult(string text) => Redact(text, MinSecretLengthInResults);
+    public string RedactResult(string text) =>
+        Redact(text, static secret => secret.Length >= MinSecretLengthInResults && secret.Any(char.IsAsciiDigit));
 
-    private string Redact(string text, int minLength) =>
+    private string Redact(string text, Func<string, bool> mayBeSecret) =>
         Headers
             .SelectMany(header => header.Value.Split(' ').Prepend(header.Value))
             .Concat(Url.PathAndQuery.Split('/', '?', '&', '=').SelectMany(part => new[] { part, Uri.UnescapeDataString(part) }))
-            .Where(secret => secret.Length >= minLength)
+            .Where(mayBeSecret)
             .Aggregate(text, (rest, secret) => rest.Replace(secret, "***", StringComparison.Ordinal));
 }

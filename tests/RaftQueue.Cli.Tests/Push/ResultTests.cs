@@ -6,14 +6,14 @@ public sealed class ResultTests
     [Fact]
     public async Task AResultKeepsTheWordsOfThePathButNoSecret()
     {
-        const string Body = """{"type":"invoices","key":"header-0123456789","url":"/invoices?key=query-0123456789"}""";
+        const string Body = """{"type":"application/json","key":"header-0123456789","url":"/invoices?key=query-0123456789"}""";
         using var endpoint = new FixedResponseServer($"HTTP/1.1 200 OK\r\nContent-Length: {Body.Length}\r\n\r\n{Body}");
         using var node = new ServedNode(1);
         await ServedNode.StartClusterAsync(node);
         string id = (await node.CommandAsync("enqueue", "mail", "{}")).Ok();
         var environment = new Dictionary<string, string>
         {
-            ["RAFTQUEUE_WEBHOOK_HEADERS"] = "Authorization: Key header-0123456789",
+            ["RAFTQUEUE_WEBHOOK_HEADERS"] = "Authorization: Key header-0123456789\nAccept: application/json",
         };
         string url = $"{endpoint.Address}invoices?key=query-0123456789";
 
@@ -25,7 +25,7 @@ public sealed class ResultTests
 
         work.Ok();
         Assert.Contains(
-            """{"type":"invoices","key":"***","url":"/invoices?key=***"}""",
+            """{"type":"application/json","key":"***","url":"/invoices?key=***"}""",
             (await node.CommandAsync("job", id, "--json")).Ok(),
             StringComparison.Ordinal
         );

@@ -118,6 +118,7 @@ internal static class StatisticsEndpoints
         (ReadOutcome read, IEnumerable<WorkerActivity> workers) = await context.Services.Statistics.ReadWorkersAsync(
             context.Caller
         );
+        context.Services.Access.RejectIfTokenIsMissing(context.Caller); // The read may have waited for the node to catch up.
         if (!read.Decided)
             return Outcomes.Undecided(read);
         JsonArray rows = workers.ToJsonArray(static each => new JsonObject

@@ -49,6 +49,14 @@ internal sealed class ClusterIdentity(NodeShared node, CheckpointLoop checkpoint
     public bool IsFoundingAlone(MembershipRecord? membership) =>
         _foundingId == 0 && (membership is null ? node.Options is { Members.Count: 1, Join: false } : IsOnlyVoter(membership));
 
+    /// <summary>
+    /// Returns whether to drop a peer's Raft messages. A leader of release 1.1 has no id, so even another cluster's can connect.
+    /// </summary>
+    public bool Ignores(RaftNode shard, NodeId peer) =>
+        shard.Membership is { } membership
+        && (_isStray || (shard.Role == Role.Leader && IsOnlyVoter(membership)))
+        && membership.Find(peer) is null;
+
     public void Sweep(ReplicaLoop loop, long nowMs)
     {
         RaftNode firstShard = loop.Shards[0].Raft;
@@ -71,9 +79,15 @@ internal sealed class ClusterIdentity(NodeShared node, CheckpointLoop checkpoint
         // A stray node must not resume confirming jobs merely because the other cluster is down.
         foreach (NodeId peer in _others.Keys.Where(peer => !_isStray && nowMs - _others[peer].SeenAtMs > ForgetAfterMs).ToList())
             _others.Remove(peer);
-        IReadOnlyList<MemberOptions> configured = node.Options.Members;
+        // The setting alone may be outdated, and that of a node that has joined may list only the founder.
+        HashSet<NodeId> members =
+        [
+            node.Self,
+            .. node.Options.Members.Select(static member => member.Id),
+            .. membership.Voters.Select(static voter => voter.Id),
+        ];
         _isStray =
-            2 * configured.Count(member => _others.ContainsKey(member.Id)) > configured.Count
+            2 * members.Count(_others.ContainsKey) > members.Count
             || (IsOnlyVoter(membership) && _others.Values.Any(static other => other.ListsThisNode));
     }
 

@@ -65,6 +65,8 @@ internal sealed class Removal(NodeShared node)
     /// </summary>
     public void NotifyNonMembers(ShardReplica shard, PeerTable peers)
     {
+        if (shard.Loop.Identity.IsStray)
+            return; // Its peers were never its members, and one of release 1.1 would exit.
         RaftNode raft = shard.Raft;
         if (!raft.LeaderReady || raft.Membership is not { IsJoint: false } membership || raft.MembershipIndex > raft.CommitIndex)
             return;

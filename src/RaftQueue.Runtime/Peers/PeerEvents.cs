@@ -151,6 +151,8 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
             if (message.From != peer || message.Shard.Value >= replica.Shards.Count)
                 continue;
             ShardReplica shard = replica.Shard(message.Shard);
+            if (replica.Identity.Ignores(shard.Raft, peer))
+                continue;
             message.FromIncarnation = handshake.Incarnation;
             if (message.WallUnixMs != 0)
                 shard.Clock.Observe(peer, message.WallUnixMs);

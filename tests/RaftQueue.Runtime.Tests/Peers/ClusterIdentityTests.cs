@@ -1,6 +1,9 @@
+using RaftQueue.Consensus;
+using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Simulation;
 using RaftQueue.TestKit;
+using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime.Tests;
 
@@ -108,6 +111,56 @@ public sealed class ClusterIdentityTests
         cluster[1].DelaySyncs(() => 500);
         cluster.RunUntil(() => cluster.Network.IsConnected(cluster[1].Id, cluster[2].Id), "the nodes connect");
         Assert.NotEqual(0UL, IdOf(cluster[1]));
+    }
+
+    /// <summary>A node that joins a cluster of one may list only that founder, which may later be wiped.</summary>
+    [Fact]
+    public void AnOutdatedMemberListDoesNotMakeAHealthyNodeStray()
+    {
+        bool isOutdated = false;
+        using var cluster = new SimulatedCluster(3, shards: 1, seed: 4, options =>
+            isOutdated ? options with { Members = [options.Members[0]], Join = true } : options
+        );
+        cluster.StartAll();
+        AwaitOneId(cluster);
+        isOutdated = true;
+        cluster.Crash(cluster[1], CrashMode.ProcessDeath);
+        Restart(cluster, cluster[2], isWiped: false);
+        ReplicaLoop replica = cluster[2].Node!.Parts.Replica;
+        Handshake founder = new PeerEvents(cluster[2].Node!.Parts.Shared, replica, _ => { }).OurHandshake(default);
+        replica.Post(now => replica.Identity.OtherClusterFound(founder with { Node = cluster[1].Id }, now / 1000));
+        cluster.RunFor(10_000);
+        Assert.Equal((true, 1), (cluster[2].Node!.IsReady, cluster[2].Node!.Status().OtherClusterNodes));
+    }
+
+    /// <summary>A leader of release 1.1 has no id, so its connection is accepted.</summary>
+    [Fact]
+    public void AnOnlyVoterIgnoresTheLeaderOfAnotherCluster()
+    {
+        using var cluster = new SimulatedCluster(1, shards: 1, seed: 4);
+        cluster.StartAll();
+        AwaitOneId(cluster);
+        NodeParts parts = cluster[1].Node!.Parts;
+        var events = new PeerEvents(parts.Shared, parts.Replica, _ => { });
+        var other = new NodeId(2);
+        events.Connected(other, events.OurHandshake(cluster[1].Id) with { Node = other, FoundingId = 0 });
+        using var frame = new PooledBuffer();
+        MessageCodec.Encode(
+            [
+                new Message
+                {
+                    Kind = MessageKind.Heartbeat,
+                    From = other,
+                    To = cluster[1].Id,
+                    Term = new(9),
+                },
+            ],
+            frame
+        );
+        events.Received(other, FrameKind.Raft, default, frame.WrittenSpan.ToArray());
+        events.EndOfBatch();
+        cluster.RunFor(1_000);
+        Assert.Equal(new Term(1), parts.Replica.Shards[0].Raft.Term);
     }
 
     private static ulong IdOf(SimulatedNode node) => node.Node!.Parts.Replica.Identity.FoundingId;

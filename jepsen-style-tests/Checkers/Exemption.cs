@@ -18,6 +18,7 @@ public enum Exemption
     // Weaker promises about jobs.
     UndeliveredLease,
     FinishingKeyNotStored,
+    KeyEvicted,
     FinishingOverloaded,
     RetriedDependency,
     UniqueKeyOfDependent,

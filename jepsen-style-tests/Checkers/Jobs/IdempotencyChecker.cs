@@ -73,7 +73,7 @@ public static class IdempotencyChecker
         foreach (Operation call in calls)
         {
             bool fresh = !call.Replayed;
-            if (fresh && first is not null && !HasKeyExpired(record, shard, first, call))
+            if (fresh && first is not null && !HasKeyExpired(record, shard, first, call) && !MayBeEvicted(record, first, call))
                 throw new PropertyViolatedException($"P9: key {call.IdempotencyKey} was new to both {call} and {first}");
             // The worker is promised that repeating a call with a deferred item makes progress, so it is never the outcome.
             bool isDeferred = call.Rows.Append(call).Any(item => item.Status == LeaseVerbStatus.Deferred);
@@ -143,6 +143,14 @@ public static class IdempotencyChecker
             ? truth.StampOf(shard, call.Index) >= truth.StampOf(shard, first.Index) + record.IdempotencyWindowMs
             : call.ReturnedNs >= first.InvokedNs + (record.SlowestClock * record.IdempotencyWindowMs * 1e6);
     }
+
+    private static bool MayBeEvicted(RunRecord record, Operation first, Operation call) =>
+        record is { HasFewKeys: true, Truth: { } truth }
+        && first.Kind != OperationKind.Lease
+        && record.Exemptions.Allow(
+            Exemption.KeyEvicted,
+            truth.StampOf(call.Shard, call.Index) >= truth.StampOf(first.Shard, first.Index) + JobLimits.MinIdempotencyMs
+        );
 
     private static void CheckPayloads(RunRecord record)
     {

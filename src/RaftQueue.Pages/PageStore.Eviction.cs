@@ -270,9 +270,6 @@ public sealed unsafe partial class PageStore
     /// </summary>
     public int PrefetchDepth => _pool.Taken < AllocatedPages ? Math.Min(MaxPrefetchedPages, _limit / PrefetchShare) : 0;
 
-    /// <summary>Whether at least half of the memory holds no page, so that reading pages speculatively evicts none.</summary>
-    public bool HasUnusedMemory => _pool.Taken < _limit / 2;
-
     /// <summary>Returns the location in the checkpoint file of a page that is not in memory.</summary>
     private TableEntry LocationOf(uint page)
     {

@@ -11,18 +11,6 @@ internal static class LeafPrefetching
     private const int ImminentLeaves = 3;
 
     /// <summary>
-    /// Like <see cref="OrderedTree.PageOf"/>, for a small tree whose leaves are all needed soon. While that evicts nothing, as
-    /// after a restart, a cold leaf is prefetched with its successors.
-    /// </summary>
-    public static PageNumber WarmUpPageOf(this OrderedTree tree, long major)
-    {
-        PageNumber page = tree.PageOf(major);
-        if (tree.Pages.HasUnusedMemory && tree.Pages.IsCold(page))
-            tree.PrefetchFrom(new TreeEntry(Math.Min(major, TreeEntry.MaxMajor), TreeEntry.MaxMinor, TreeEntry.MaxValue));
-        return page;
-    }
-
-    /// <summary>
     /// Prefetches the leaf in which <paramref name="entry"/> belongs and the following ones, for a caller that proceeds in
     /// ascending order. It reads nothing while the next few leaves are in memory.
     /// </summary>

@@ -128,7 +128,7 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     /// Returns the page to which an entry with this major key would be added. New entries go to a small tree of recent
     /// insertions; if that tree is empty, returns the default value.
     /// </summary>
-    public PageNumber PageOf(long major) => _recent.WarmUpPageOf(major);
+    public PageNumber PageOf(long major) => _recent.PageOf(major);
 
     /// <summary>
     /// Returns the page that would hold an entry with this major key once it has been merged into the large main tree, or the

@@ -130,9 +130,9 @@ public sealed class PrefetchTests : IDisposable
         List<LeaseToken> tokens = _shard.Lease("q", Many, leaseMs: 60_000, pullAheadMs: 60L * 24 * Hour);
         EvictAllPages();
         _shard.Run(CommandType.Reschedule, Bodies.Reschedule(tokens[..1], delayMs: 29L * 24 * Hour));
-        // These pages are prefetched: the job's location, its record, its attempt data, and the tree leaf that covers its new due
-        // time. Memory is unused, so the tree's last leaf follows.
-        Assert.Equal(5, _disk.Calls.Where(call => call.Advice == DiskAdvice.ReadSoon).Distinct().Count());
+        // Four pages are prefetched, each once: the job's location, its record, its attempt data, and the tree leaf that covers
+        // its new due time.
+        Assert.Equal(4, Advised());
         Assert.Equal(Jobs - Many + 1, Count(JobState.Scheduled));
     }
 

@@ -103,7 +103,7 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
     {
         if (CacheEntryFor(slot).Slot == slot)
             return false;
-        PageNumber recent = _recent.WarmUpPageOf(PositionOf(slot));
+        PageNumber recent = _recent.PageOf(PositionOf(slot));
         PageNumber table = _slots.PageOf(PositionOf(slot));
         bool needsRecent = _header.Pages.IsCold(recent);
         bool needsTable = _header.Pages.IsCold(table) && (needsRecent || !TryFindRecent(slot, out _));

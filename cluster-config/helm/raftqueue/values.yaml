@@ -88,7 +88,7 @@ backup:
     limits:
       memory: 256Mi
 
-# Preview. Each entry is a Deployment that posts jobs to an HTTP endpoint (docs/guides/push.md). The value null removes one.
+# Each entry is a Deployment that posts jobs to an HTTP endpoint (docs/guides/push.md). The value null removes one.
 pushers: {}
 #  mail:
 #    # Required. The queues, in priority order or with weights ("mail=3").

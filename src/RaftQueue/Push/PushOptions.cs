@@ -19,7 +19,7 @@ internal static class PushOptions
     private static readonly Option<string?> Url = new("--url")
     {
         Description =
-            "Preview: post each payload to this URL instead of running a command. "
+            "Post each payload to this URL instead of running a command. "
             + $"Requests are signed if {SecretVariable} or {SecretVariable}_FILE is set.",
         HelpName = "URL",
     };

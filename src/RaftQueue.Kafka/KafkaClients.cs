@@ -89,14 +89,20 @@ internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, s
     /// <summary>
     /// Recognizes rejected credentials and certificates, which librdkafka would retry forever. It uses the same codes if the
     /// connection breaks during a handshake, and a SASL error then quotes one of its own, which all begin with "Local:".
+    /// With TLS 1.3, a broker's alert about the client's certificate arrives after the handshake, as a transport error.
     /// </summary>
-    private static bool IsAuthenticationFailure(Error error) =>
-        error.Code switch
+    private static bool IsAuthenticationFailure(Error error)
+    {
+        return error.Code switch
         {
-            ErrorCode.Local_Authentication => !error.Reason.Contains("Local:", StringComparison.Ordinal),
-            ErrorCode.Local_Ssl => error.Reason.Contains("certificate", StringComparison.Ordinal),
+            ErrorCode.Local_Authentication => !Has("Local:"),
+            ErrorCode.Local_Ssl => Has("certificate") || Has("unknown ca"),
+            ErrorCode.Local_Transport => Has(" alert ") && (Has("certificate") || Has("unknown ca")),
             _ => false,
         };
+
+        bool Has(string text) => error.Reason.Contains(text, StringComparison.Ordinal);
+    }
 
     private ClientConfig CopySettings() => new(settings.ToDictionary(StringComparer.Ordinal)) { BootstrapServers = brokers };
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
@@ -23,7 +24,7 @@ public sealed partial class RelayTests
         string[] jobs = await EnqueueWithOneAttemptAsync(name, "ada", "ada");
         using var scratch = new Scratch();
         string settings = name == "password" ? Sasl : "security.protocol=ssl";
-        using Relay forwarder = await StartAsync(broker, scratch, settings, "--forward", name, option);
+        using Relay forwarder = await StartAsync(broker.Port, scratch, settings, "--forward", name, option);
         Assert.Equal(1, await forwarder.ExitAsync());
         await forwarder.WaitForOutputAsync(error);
         Assert.Equal([JobState.Ready, JobState.Blocked], await StatesAsync(jobs));
@@ -34,7 +35,7 @@ public sealed partial class RelayTests
     {
         await using var broker = new BrokerListener(RejectPasswordAsync);
         using var scratch = new Scratch();
-        using Relay relay = await StartAsync(broker, scratch, Sasl);
+        using Relay relay = await StartAsync(broker.Port, scratch, Sasl);
         Assert.Equal(1, await relay.ExitAsync());
         await relay.WaitForOutputAsync("Invalid password");
     }
@@ -51,10 +52,54 @@ public sealed partial class RelayTests
         );
         await EnqueueWithOneAttemptAsync("disconnected", "ada");
         using var scratch = new Scratch();
-        using Relay forwarder = await StartAsync(broker, scratch, Sasl + "message.timeout.ms=1000", "--forward", "disconnected");
+        using Relay forwarder = await StartAsync(
+            broker.Port,
+            scratch,
+            Sasl + "message.timeout.ms=1000",
+            "--forward",
+            "disconnected"
+        );
         await forwarder.WaitForOutputAsync("Kafka is not responding");
         Assert.Equal(0, await forwarder.StopAsync(Run.SigTerm));
     }
+
+    /// <summary>With TLS 1.3, the rejection arrives after the client has finished its handshake.</summary>
+    [Theory]
+    [InlineData("-tls1_2")]
+    [InlineData("-tls1_3")]
+    public async Task TheForwarderFailsIfItsCertificateIsRejected(string protocol)
+    {
+        using var scratch = new Scratch();
+        (string key, string certificate, int port) = (scratch.Path("key"), scratch.Path("certificate"), Scratch.FreePorts(1));
+        using (var rsa = RSA.Create())
+        {
+            await File.WriteAllTextAsync(key, rsa.ExportPkcs8PrivateKeyPem());
+            using X509Certificate2 own = SelfSigned(new("CN=ada", rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1));
+            await File.WriteAllTextAsync(certificate, own.ExportCertificatePem());
+        }
+
+        // SslStream sends no alert when it rejects a certificate, unlike a broker.
+        string[] server = ["s_server", "-accept", $"127.0.0.1:{port}", "-key", key, "-cert", certificate, protocol];
+        using var broker = Process.Start("openssl", [.. server, "-quiet", "-Verify", "1", "-verify_return_error"]);
+        try
+        {
+            string[] jobs = await EnqueueWithOneAttemptAsync($"client{protocol}", "ada");
+            string settings =
+                "security.protocol=ssl\nenable.ssl.certificate.verification=false\nssl.endpoint.identification.algorithm=none\n"
+                + $"ssl.key.location={key}\nssl.certificate.location={certificate}";
+            using Relay forwarder = await StartAsync(port, scratch, settings, "--forward", $"client{protocol}");
+            await forwarder.WaitForOutputAsync("alert unknown ca");
+            Assert.Equal(1, await forwarder.ExitAsync());
+            Assert.Equal([JobState.Ready], await StatesAsync(jobs));
+        }
+        finally
+        {
+            broker.Kill();
+        }
+    }
+
+    private static X509Certificate2 SelfSigned(CertificateRequest request) =>
+        request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
 
     private static async Task RejectPasswordAsync(Stream client, CancellationToken cancellationToken)
     {
@@ -97,10 +142,7 @@ public sealed partial class RelayTests
     private static async Task ShowUntrustedCertificateAsync(Stream client, CancellationToken cancellationToken)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using X509Certificate2 certificate = new CertificateRequest("CN=broker", key, HashAlgorithmName.SHA256).CreateSelfSigned(
-            DateTimeOffset.UtcNow.AddDays(-1),
-            DateTimeOffset.UtcNow.AddDays(1)
-        );
+        using X509Certificate2 certificate = SelfSigned(new("CN=broker", key, HashAlgorithmName.SHA256));
         await using var tls = new SslStream(client);
         try
         {
@@ -112,10 +154,10 @@ public sealed partial class RelayTests
         }
     }
 
-    private async Task<Relay> StartAsync(BrokerListener broker, Scratch scratch, string settings, params string[] arguments)
+    private async Task<Relay> StartAsync(int port, Scratch scratch, string settings, params string[] arguments)
     {
         string file = scratch.Path("settings");
         await File.WriteAllTextAsync(file, settings);
-        return new Relay(cluster, [$"kafka://127.0.0.1:{broker.Port}/secured", "--kafka-settings", file, .. arguments]);
+        return new Relay(cluster, [$"kafka://127.0.0.1:{port}/secured", "--kafka-settings", file, .. arguments]);
     }
 }

@@ -55,6 +55,18 @@ test("409 with Retry-After affects no other job", async (t) => {
   assert.doesNotMatch(pusher.output, /slows down/);
 });
 
+test("409 with Retry-After does not cost its queue the priority", async (t) => {
+  const queues = [await enqueueMany(20, { payload: "poll" }), await enqueueMany(500)];
+  const payloads = [];
+  await listen(t, (response, payload) => {
+    payloads.push(payload);
+    reply(payload === "poll" ? 409 : 204, "", { "Retry-After": 3600 })(response);
+  });
+  work(t, [...queues, "--url", url, "--max-prefetch", "0"]);
+  await until(() => payloads.length >= 20);
+  assert.deepEqual(payloads.slice(0, 20), Array(20).fill("poll"));
+});
+
 for (const status of [429, 503]) {
   for (const headers of [{}, { "Retry-After": 3600 }]) {
     test(`${status} with the headers ${JSON.stringify(headers)} slows the queue down to single probes`, async (t) => {

@@ -149,6 +149,16 @@ class StepTests(Case):
                 self.assertIn(message, job.error)
                 self.assertEqual({"good": 0}, job.resume_state["steps"])
 
+    async def test_the_extension_after_a_rejected_state_has_no_field_of_that_state(self):
+        proxy, result = await self.proxy(), []
+        for _ in range(300):
+            result = [result]
+        self.start(lambda job: job.step("a", lambda: result), servers=proxy.url)
+        await self.death(await self.enqueue())
+        rejected, repeated = (request.body["extends"][0] for request in proxy.sent_to("/extend")[-2:])
+        self.assertIn("resumeState", rejected)
+        self.assertEqual({"token", "leaseMs"}, set(repeated) - {"logs"})
+
     async def test_a_blocking_step_on_the_event_loop_and_a_step_in_a_batch_are_errors(self):
         async def blocking(job):
             job.step("a", int)

@@ -273,7 +273,8 @@ class LeaseKeeper:
         if "resumeState" in item and (resumable := self._job._resumable):
             self._is_state_rejected = True
             resumable.failure = resumable.failure or rejection_error("The resume state was rejected", result)
-            return await self._send("extend", {name: value for name, value in item.items() if not name.startswith("resume")})
+            rest = {name: value for name, value in item.items() if name not in ("resumeState", "resumeSequence", "progressed")}
+            return await self._send("extend", rest)
         return result
 
     async def _send(self, verb: str, item: Json) -> Json:

@@ -11,6 +11,8 @@ internal sealed class PushTarget
     /// <summary>A result is data, which a false match would corrupt, as with a word of the path or a media type.</summary>
     private const int MinSecretLengthInResults = 16;
 
+    private static readonly string[] CredentialNames = ["auth", "code", "cookie", "key", "pass", "secret", "sig", "token"];
+
     /// <summary>The path and the query may contain a secret, so messages name only the host and port.</summary>
     public required Uri Url { get; init; }
 
@@ -27,15 +29,50 @@ internal sealed class PushTarget
     public X509Certificate2Collection? Authorities { get; init; }
 
     /// <summary>Removes the extra headers' values and parts of the URL, because error pages often repeat the request.</summary>
-    public string Redact(string text) => Redact(text, static secret => secret.Length >= MinSecretLength);
+    public string Redact(string text) =>
+        Redact(
+            text,
+            Headers
+                .SelectMany(header => PartsOf(header.Value))
+                .Concat(Url.PathAndQuery.Split('/', '?', '&', '=').SelectMany(FormsOf)),
+            static secret => secret.Length >= MinSecretLength
+        );
 
+    /// <summary>Removes only the values that are named like credentials, because a result may repeat a tenant's id.</summary>
     public string RedactResult(string text) =>
-        Redact(text, static secret => secret.Length >= MinSecretLengthInResults && secret.Any(char.IsAsciiDigit));
+        Redact(
+            text,
+            Headers
+                .Where(header => IsCredential(header.Name))
+                .SelectMany(header => PartsOf(header.Value))
+                .Concat(
+                    from parameter in Url.Query.Split('&')
+                    let parts = parameter.Split('=')
+                    where IsCredential(parts[0])
+                    from form in parts.Skip(1).SelectMany(FormsOf)
+                    select form
+                ),
+            static secret => secret.Length >= MinSecretLengthInResults && secret.Any(char.IsAsciiDigit)
+        );
 
-    private string Redact(string text, Func<string, bool> mayBeSecret) =>
-        Headers
-            .SelectMany(header => header.Value.Split(' ').Prepend(header.Value))
-            .Concat(Url.PathAndQuery.Split('/', '?', '&', '=').SelectMany(part => new[] { part, Uri.UnescapeDataString(part) }))
+    private static bool IsCredential(string name) =>
+        CredentialNames.Any(word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
+
+    private static IEnumerable<string> PartsOf(string headerValue) => headerValue.Split(' ').Prepend(headerValue);
+
+    private static string[] FormsOf(string urlPart) => [urlPart, Uri.UnescapeDataString(urlPart)];
+
+    // In JSON, PHP escapes the slashes of a Base64 token by default, and .NET escapes its plus signs.
+    private static string Redact(string text, IEnumerable<string> values, Func<string, bool> mayBeSecret) =>
+        values
             .Where(mayBeSecret)
+            .SelectMany(secret =>
+                new[]
+                {
+                    secret,
+                    secret.Replace("/", @"\/", StringComparison.Ordinal),
+                    secret.Replace("+", @"\u002B", StringComparison.Ordinal),
+                }
+            )
             .Aggregate(text, (rest, secret) => rest.Replace(secret, "***", StringComparison.Ordinal));
 }

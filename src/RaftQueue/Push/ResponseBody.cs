@@ -41,9 +41,7 @@ internal static class ResponseBody
         string received = Encoding.UTF8.GetString(body.Span);
         string text = target.RedactResult(received);
         if (text != received)
-            Console.Error.WriteLine(
-                $"raftqueue: {jobId}: the response repeats a header or a part of the URL, which was redacted"
-            );
+            Console.Error.WriteLine($"raftqueue: {jobId}: the response repeats a credential of the request, which was redacted");
         JsonText result = JsonText.TryParse(text, out JsonText json, out _) ? json : JsonText.FromString(text);
         return new JobOutcome.Success(result) { FallbackResult = default(JsonText) };
     }

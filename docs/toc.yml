@@ -140,6 +140,18 @@
     - href: reference/values.md
     - href: operations/configuration.md
     - href: reference/consistency.md
+      items:
+        - href: reference/jobs/delivery.md
+        - href: reference/jobs/groups.md
+        - href: reference/jobs/limits.md
+        - href: reference/jobs/unique-jobs.md
+        - href: reference/jobs/dead-letters.md
+        - href: reference/jobs/bulk-operations.md
+        - href: reference/jobs/retention.md
+        - href: reference/jobs/paths.md
+        - href: reference/cluster/corruption.md
+        - href: reference/cluster/lifecycle.md
+        - href: reference/cluster/overload.md
     - href: reference/shards.md
     - href: reference/timeouts.md
     - href: reference/compatibility.md

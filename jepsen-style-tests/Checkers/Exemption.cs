@@ -2,8 +2,7 @@ namespace RaftQueue.Checkers;
 
 /// <summary>
 /// A case in which a check accepts less than its property promises, or the harness acts as an operator. Each has a row in
-/// jepsen-style-tests/EXEMPTIONS.md, with the sentence of docs/reference/consistency.md or docs/reference/shards.md that allows
-/// it.
+/// jepsen-style-tests/EXEMPTIONS.md, with the sentence of the guarantees in docs/reference that allows it.
 /// </summary>
 public enum Exemption
 {

@@ -418,7 +418,7 @@ internal sealed partial class SeedEnd(
 
     /// <summary>
     /// Returns whether the queue's shard has grown beyond the number of pages at which it starts rejecting new jobs (see
-    /// docs/reference/consistency.md). Any node can be inspected, because all have the same state.
+    /// docs/reference/cluster/overload.md). Any node can be inspected, because all have the same state.
     /// </summary>
     private bool IsStateFull(string queue)
     {

@@ -9,7 +9,7 @@ namespace RaftQueue.Simulation;
 
 /// <summary>
 /// Checks each start of a node against the prior condition of its disk (property P10). A node may fail to start, report
-/// corruption or stop voting only for the reasons that docs/reference/consistency.md lists for disk corruption.
+/// corruption or stop voting only for the reasons that docs/reference/cluster/corruption.md lists.
 /// </summary>
 internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
 {

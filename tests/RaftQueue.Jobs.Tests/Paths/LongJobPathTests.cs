@@ -4,10 +4,10 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Paths;
 
-/// <summary>Checks every cell of the table "Long jobs on each path" in docs/reference/consistency.md.</summary>
+/// <summary>Checks every cell of the table "Long jobs on each path" in docs/reference/long-jobs.md.</summary>
 public sealed class LongJobPathTests
 {
-    public static TheoryData<string, string, string> Cells() => PathTableTests.CellsOf("| event |");
+    public static TheoryData<string, string, string> Cells() => PathTableTests.CellsOf("long-jobs.md", "| event |");
 
     [Theory]
     [MemberData(nameof(Cells))]

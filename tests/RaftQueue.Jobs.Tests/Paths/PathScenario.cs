@@ -6,7 +6,7 @@ using RaftQueue.Jobs.Tests.Support;
 namespace RaftQueue.Jobs.Tests.Paths;
 
 /// <summary>
-/// Tests one cell of the table "Job properties on each path" in docs/reference/consistency.md. It passes a job with one property
+/// Tests one cell of the table "Job properties on each path" in docs/reference/jobs/paths.md. It passes a job with one property
 /// through one path (such as a retry, a follow-up or a restore), then observes whether the property still applies.
 /// </summary>
 /// <param name="property">A column of the table.</param>
@@ -24,7 +24,7 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
 
     /// <summary>
     /// Runs the scenario and returns its outcome (<c>yes</c>, <c>no</c>, <c>stays</c> or <c>rejected</c>), which must match the
-    /// corresponding cell of the table in docs/reference/consistency.md.
+    /// corresponding cell of the table in docs/reference/jobs/paths.md.
     /// </summary>
     public string Observe(string path)
     {

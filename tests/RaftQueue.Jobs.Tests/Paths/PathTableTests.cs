@@ -1,22 +1,22 @@
 namespace RaftQueue.Jobs.Tests.Paths;
 
 /// <summary>
-/// Checks every cell of the table "Job properties on each path" in docs/reference/consistency.md, which is read from that file.
+/// Checks every cell of the table "Job properties on each path" in docs/reference/jobs/paths.md, which is read from that file.
 /// </summary>
 public sealed class PathTableTests
 {
     /// <summary>
-    /// Returns one test case per cell of the table in docs/reference/consistency.md: its row (an operation such as a retry), its
+    /// Returns one test case per cell of the table in docs/reference/jobs/paths.md: its row (an operation such as a retry), its
     /// column (a job property) and the first word of its text.
     /// </summary>
-    public static TheoryData<string, string, string> Cells() => CellsOf("| path |");
+    public static TheoryData<string, string, string> Cells() => CellsOf("paths.md", "| path |");
 
-    /// <summary>Returns the cells of the table whose first line starts with <paramref name="header"/>.</summary>
-    internal static TheoryData<string, string, string> CellsOf(string header)
+    /// <summary>Returns the cells of the page's table whose first line starts with <paramref name="header"/>.</summary>
+    internal static TheoryData<string, string, string> CellsOf(string page, string header)
     {
         string[][] rows =
         [
-            .. File.ReadLines(Path.Combine(AppContext.BaseDirectory, "consistency.md"))
+            .. File.ReadLines(Path.Combine(AppContext.BaseDirectory, page))
                 .SkipWhile(line => !line.StartsWith(header, StringComparison.Ordinal))
                 .TakeWhile(line => line.StartsWith('|'))
                 .Select(line => line.Split('|', StringSplitOptions.TrimEntries)[1..^1]),

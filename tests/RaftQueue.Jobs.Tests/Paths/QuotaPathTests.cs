@@ -6,7 +6,7 @@ using RaftQueue.Jobs.Tests.Support;
 namespace RaftQueue.Jobs.Tests.Paths;
 
 /// <summary>
-/// Checks every cell of the table "Quotas on each path" in docs/reference/consistency.md, which is read from that file.
+/// Checks every cell of the table "Quotas on each path" in docs/reference/quotas.md, which is read from that file.
 /// </summary>
 public sealed class QuotaPathTests
 {
@@ -14,7 +14,7 @@ public sealed class QuotaPathTests
 
     private static readonly string Large = new('1', 10_000);
 
-    public static TheoryData<string, string, string> Cells() => PathTableTests.CellsOf("| work |");
+    public static TheoryData<string, string, string> Cells() => PathTableTests.CellsOf("quotas.md", "| work |");
 
     [Theory]
     [MemberData(nameof(Cells))]

@@ -13,7 +13,7 @@ build: ## builds everything; warnings are errors
 test: ## runs the tests that need only the SDK
 	dotnet test -c Release
 
-soak: ## runs all suites and an hour of simulation; needs root and Debian; for some: make soak SUITES="memory scale"
+soak: ## runs the suites that have not passed for these sources; needs root and Debian; for some: make soak SUITES="memory scale"
 	.ci/run soak $(SUITES)
 
 lint: ## runs the linters and the analyzers, and fails if 'make format' would change a file

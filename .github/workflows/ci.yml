@@ -6,7 +6,7 @@ on:
   workflow_call:
     inputs:
       suites:
-        description: The argument of .ci/run
+        description: The tier of .ci/run
         type: string
         required: true
 permissions:
@@ -16,6 +16,10 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 jobs:
   suites:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1, 2, 3, 4] # the first three begin with the analyzers, the short tests and the long tests
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:
@@ -23,11 +27,12 @@ jobs:
         with:
           fetch-depth: 0 # the previous release is built from the history
           persist-credentials: false
-      - run: .github/debian/run.sh timeout 345m .ci/run ${{ inputs.suites || 'core' }} # ends in time to upload the logs
+      # The timeout leaves time to upload the logs.
+      - run: .github/debian/run.sh timeout 345m .ci/run ${{ inputs.suites || 'core' }} ${{ matrix.part }}/4
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs
+          name: logs-${{ matrix.part }}
           path: out/logs.tar.gz
 
   smoke:

@@ -10,7 +10,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suites: [all, soak]
+        part: [1, 2, 3, 4, 5, 6]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:
@@ -18,9 +18,9 @@ jobs:
         with:
           fetch-depth: 0 # the previous release is built from the history
           persist-credentials: false
-      - run: .github/debian/run.sh timeout 345m .ci/run ${{ matrix.suites }} # ends in time to upload the logs
+      - run: .github/debian/run.sh timeout 345m .ci/run soak ${{ matrix.part }}/6 # ends in time to upload the logs
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs-${{ matrix.suites }}
+          name: logs-${{ matrix.part }}
           path: out/logs.tar.gz

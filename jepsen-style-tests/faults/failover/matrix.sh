@@ -16,4 +16,5 @@ for ((run = 0; run < ${1:-30}; run++)); do
   check "${options[*]}" passes "${options[@]}" "${@:2}"
   grep -E '^([0-9,]+ jobs;|interruption)' "$scratch/run" | sed 's/^/        /'
 done
+echo "fresh seeds: $run"
 finish

@@ -5,11 +5,11 @@ public sealed class ClientSuites(ITestOutputHelper output) : ScriptSuite(output)
     [Fact, Suite("conformance", Tier.Core)]
     public void Conformance() => Script("tests/integration/conformance/run.sh", needs: Clients);
 
-    [Fact, Suite("programs", Tier.Soak)]
+    [Fact, Suite("programs", Tier.Soak, Lane = Lane.Side)]
     public void Programs() =>
         Script("tests/integration/conformance/run.sh --scenario generated_programs --programs 300", needs: Clients);
 
-    [Fact, Suite("temporal", Tier.Soak)]
+    [Fact, Suite("temporal", Tier.Soak, Lane = Lane.Side)]
     public void Temporal() => Script("tests/integration/conformance/temporal/run.sh", needs: "micromamba npm");
 
     [Fact, Suite("resume", Tier.Soak)]
@@ -18,7 +18,7 @@ public sealed class ClientSuites(ITestOutputHelper output) : ScriptSuite(output)
     [Fact, Suite("generated-client", Tier.All)]
     public void GeneratedClient() => Script("tests/integration/generated-client/run.sh", needs: "curl npm");
 
-    [Fact, Suite("aot", Tier.All)]
+    [Fact, Suite("aot", Tier.All, LastTier = Tier.All)]
     public void Aot() => Script("tests/integration/aot/run.sh");
 
     [Fact, Suite("aot-native", Tier.Soak)]

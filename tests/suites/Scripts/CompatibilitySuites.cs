@@ -5,7 +5,7 @@ public sealed class CompatibilitySuites(ITestOutputHelper output) : ScriptSuite(
     [Fact, Suite("previous-packages", Tier.All)]
     public void PreviousPackages() => Script("jepsen-style-tests/compatibility/packages.sh", needs: "git");
 
-    [Fact, Suite("previous-logs", Tier.All)]
+    [Fact, Suite("previous-logs", Tier.All, LastTier = Tier.All)]
     public void PreviousLogs() => Script("jepsen-style-tests/compatibility/logs.sh 40", needs: "git");
 
     [Fact, Suite("previous-logs-long", Tier.Soak)]

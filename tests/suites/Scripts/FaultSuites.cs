@@ -7,26 +7,26 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
     private const string Machines = "root ip systemd-analyze curl jq python3";
     private const string Kubelet = $"{Network} micromamba containerd runc curl openssl jq python3";
 
-    [Fact, Suite("simulation", Tier.Core)]
+    [Fact, Suite("simulation", Tier.Core, LastTier = Tier.Core)]
     public void Simulation() => Script("jepsen-style-tests/Simulation/run.sh 100");
 
-    [Fact, Suite("simulation-300", Tier.All)]
+    [Fact, Suite("simulation-300", Tier.All, LastTier = Tier.All)]
     public void Simulation300() => Script("jepsen-style-tests/Simulation/run.sh 300");
 
-    [Fact, Suite("simulation-long", Tier.Soak)]
+    [Fact, Suite("simulation-long", Tier.Soak, Lane = Lane.Idle)]
     public void SimulationLong() => Script("jepsen-style-tests/Simulation/run.sh $((40 * ${SOAK_MINUTES:-60}))");
 
     [Fact, Suite("mutants", Tier.All)]
     public void Mutants() => Script("jepsen-style-tests/mutants/run.sh", needs: "git");
 
-    [Fact, Suite("failover", Tier.Core)]
+    [Fact, Suite("failover", Tier.Core, LastTier = Tier.All)]
     public void Failover() => Script("jepsen-style-tests/faults/failover/run.sh");
 
-    [Fact, Suite("failover-python", Tier.All)]
+    [Fact, Suite("failover-python", Tier.All, LastTier = Tier.All)]
     public void FailoverPython() =>
         Script("jepsen-style-tests/faults/failover/run.sh --language python --shards 4", needs: Clients);
 
-    [Fact, Suite("failover-typescript", Tier.All)]
+    [Fact, Suite("failover-typescript", Tier.All, LastTier = Tier.All)]
     public void FailoverTypeScript() =>
         Script("jepsen-style-tests/faults/failover/run.sh --language typescript --nodes 5", needs: Clients);
 
@@ -55,14 +55,14 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
     [Fact, Suite("partition-mutants", Tier.Soak)]
     public void PartitionMutants() => Script("jepsen-style-tests/mutants/partition.sh", needs: Network);
 
-    [Fact, Suite("gray", Tier.All)]
+    [Fact, Suite("gray", Tier.All, LastTier = Tier.All)]
     public void Gray() => Script("jepsen-style-tests/faults/gray/run.sh --short --plain", needs: $"{Network} {Clients} gcc");
 
-    [Fact, Suite("gray-long", Tier.Soak)]
+    [Fact, Suite("gray-long", Tier.Soak, Lane = Lane.Alone)]
     public void GrayLong() =>
         Script("jepsen-style-tests/faults/gray/run.sh", needs: $"{Network} {Clients} gcc strace micromamba");
 
-    [Fact, Suite("overload", Tier.All)]
+    [Fact, Suite("overload", Tier.All, LastTier = Tier.All)]
     public void Overload() =>
         Script(
             "jepsen-style-tests/faults/overload/run.sh --runs 3 "
@@ -70,23 +70,23 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
             needs: $"{Network} {Clients} gcc openssl"
         );
 
-    [Fact, Suite("overload-long", Tier.Soak)]
+    [Fact, Suite("overload-long", Tier.Soak, Lane = Lane.Alone)]
     public void OverloadLong() =>
         Script("jepsen-style-tests/faults/overload/run.sh --runs 3", needs: $"{Network} {Clients} gcc openssl");
 
-    [Fact, Suite("power-loss", Tier.All)]
+    [Fact, Suite("power-loss", Tier.All, LastTier = Tier.All)]
     public void PowerLoss() => Script("jepsen-style-tests/faults/power-loss/run.sh --short", needs: Disks);
 
     [Fact, Suite("power-loss-long", Tier.Soak)]
     public void PowerLossLong() => Script("jepsen-style-tests/faults/power-loss/run.sh", needs: Disks);
 
-    [Fact, Suite("systemd", Tier.All)]
+    [Fact, Suite("systemd", Tier.All, LastTier = Tier.All)]
     public void Systemd() => Script("jepsen-style-tests/faults/systemd/run.sh --short", needs: Machines);
 
     [Fact, Suite("systemd-long", Tier.Soak)]
     public void SystemdLong() => Script("jepsen-style-tests/faults/systemd/run.sh", needs: Machines);
 
-    [Fact, Suite("kubernetes", Tier.All)]
+    [Fact, Suite("kubernetes", Tier.All, LastTier = Tier.All)]
     public void Kubernetes() => Script("jepsen-style-tests/faults/kubernetes/run.sh --short", needs: Kubelet);
 
     [Fact, Suite("kubernetes-long", Tier.Soak)]
@@ -98,9 +98,9 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
     [Fact, Suite("dockerfile", Tier.Soak)]
     public void Dockerfile() => Script("jepsen-style-tests/faults/compose/dockerfile.sh", needs: $"{Docker} debootstrap");
 
-    [Fact, Suite("memory", Tier.Soak)]
+    [Fact, Suite("memory", Tier.Soak, Lane = Lane.Alone)]
     public void Memory() => Script("jepsen-style-tests/faults/memory/run.sh");
 
-    [Fact, Suite("scale", Tier.Soak)]
+    [Fact, Suite("scale", Tier.Soak, Lane = Lane.Alone)]
     public void Scale() => Script("tests/benchmarks/scale/run.sh");
 }

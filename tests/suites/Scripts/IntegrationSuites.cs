@@ -53,7 +53,7 @@ public sealed class IntegrationSuites(ITestOutputHelper output) : ScriptSuite(ou
     [Fact, Suite("site", Tier.Soak)]
     public void Site() => Script("tests/integration/site/run.sh", needs: "git python3 npm chromium");
 
-    [Fact, Suite("opentofu", Tier.Soak)]
+    [Fact, Suite("opentofu", Tier.Soak, Lane = Lane.Side)]
     public void Opentofu() => Script("tests/integration/opentofu/run.sh", needs: "micromamba");
 
     [Fact, Suite("platform", Tier.Soak)]

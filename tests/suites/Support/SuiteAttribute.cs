@@ -14,13 +14,19 @@ internal sealed class SuiteAttribute(string name, Tier tier) : Attribute, ITrait
 
     public Tier Tier => tier;
 
+    /// <summary>For a short form, the last tier that does not have its long form.</summary>
+    public Tier LastTier { get; init; } = Tier.Soak;
+
+    public Lane Lane { get; init; }
+
     public sealed class Discoverer : ITraitDiscoverer
     {
         public IEnumerable<KeyValuePair<string, string>> GetTraits(IAttributeInfo traitAttribute)
         {
             yield return new("Category", "Suite");
             yield return new("Suite", traitAttribute.GetNamedArgument<string>(nameof(Name)));
-            for (Tier each = traitAttribute.GetNamedArgument<Tier>(nameof(Tier)); each <= Tier.Soak; each++)
+            Tier last = traitAttribute.GetNamedArgument<Tier>(nameof(LastTier));
+            for (Tier each = traitAttribute.GetNamedArgument<Tier>(nameof(Tier)); each <= last; each++)
                 yield return new("Tier", each.ToString().ToLowerInvariant());
         }
     }

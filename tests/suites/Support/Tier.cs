@@ -1,6 +1,6 @@
 namespace RaftQueue.Suites.Support;
 
-/// <summary>The argument of <c>.ci/run</c>. Each tier includes the ones before it.</summary>
+/// <summary>The argument of <c>.ci/run</c>. Each tier includes the ones before it, except for their short forms.</summary>
 public enum Tier
 {
     Core,

@@ -63,6 +63,11 @@ ci_runs_the_suites() {
   [ ! -s "$output" ]
 }
 
+quotes_the_failover_report() {
+  sed -n 's/^    ok      //p' README.md >"$output" && [ -s "$output" ] &&
+    ! grep -vxFf <(grep -oP 'new\("\K[^"]+' jepsen-style-tests/faults/failover/Checkers/Promise.cs) "$output"
+}
+
 has_no_other_commands() {
   diff <(awk '/^## / { heading = substr($0, 4) } /^```./ { print heading }' README.md | sort -u) \
     <(printf '%s\n' "${sections[@]}" | sort) >"$output"
@@ -74,6 +79,7 @@ check "the README, the quick start and the C# guide begin with the sample" shows
 check "the cluster starts, and the C# program and the commands print what the README says" requests_work
 check "CI runs the README's test command" ci_runs_the_tests
 check "CI runs the README's suites" ci_runs_the_suites
+check "the README quotes the failover suite's promises" quotes_the_failover_report
 check "every section with commands is tested" has_no_other_commands
 check "the README has at most 130 lines" is_short
 finish

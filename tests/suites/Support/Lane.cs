@@ -6,7 +6,7 @@ public enum Lane
     /// <summary>May build in the source tree, and change the machine's network, mounts and containers.</summary>
     Main,
 
-    /// <summary>Mostly waits, and changes nothing outside its temporary directory, so it runs beside the main lane.</summary>
+    /// <summary>Tolerates a busy machine, and changes only its temporary directory, so it runs beside the main lane.</summary>
     Side,
 
     /// <summary>Uses only virtual time, so it runs beside the other lanes at idle priority.</summary>

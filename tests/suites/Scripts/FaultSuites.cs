@@ -30,7 +30,7 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
     public void FailoverTypeScript() =>
         Script("jepsen-style-tests/faults/failover/run.sh --language typescript --nodes 5", needs: Clients);
 
-    [Fact, Suite("failover-long", Tier.Soak)]
+    [Fact, Suite("failover-long", Tier.Soak, Lane = Lane.Side)]
     public void FailoverLong() => Script("jepsen-style-tests/faults/failover/matrix.sh 30", needs: Clients);
 
     [Fact, Suite("failover-mutants", Tier.Soak)]

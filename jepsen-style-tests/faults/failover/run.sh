@@ -50,6 +50,14 @@ reject() { echo "$1" >&2 && exit 2; }
 [[ "$language" =~ ^(dotnet|python|typescript)$ ]] || reject "--language must be dotnet, python or typescript, not '$language'."
 [ "$build" != native ] || [ -z "$release" ] || reject "--native and --release exclude each other."
 
+# Two runs on the same ports would serve each other's workers. The lock lasts until this script ends.
+if [[ " ${options[*]}" != *" --port"* ]] && command -v flock >/dev/null; then
+  for ((port = 8610; port < 8700; port += 10)); do
+    mkdir -p "/tmp/raftqueue-ports-$port" && exec 9<"/tmp/raftqueue-ports-$port" && flock -n 9 && break
+  done
+  options+=(--port "$port")
+fi
+
 work="$(mktemp -d)"
 harness=""
 clean_up() {
@@ -94,7 +102,7 @@ build_programs() {
 }
 
 echo "building the suite, the application and the server"
-build_programs >"$work/build" 2>&1 || { tail -20 "$work/build" && echo "0 passed, 1 failed" && exit 1; }
+build_programs >"$work/build" 2>&1 9<&- || { tail -20 "$work/build" && echo "0 passed, 1 failed" && exit 1; }
 cd "$from" || exit 1 # the report's path may be relative
 set -m               # The harness gets its own process group, so that an interruption also ends its workers.
 "$root/$suite/bin/Release/net10.0/RaftQueue.Failover" --directory "$work" --program "$program" --application "$application" \

@@ -110,7 +110,7 @@ def commands(program):
     """The subcommands and options of every raftqueue command in the runbooks appear in the program's help."""
     options = {}
     for command in re.findall(r"`raftqueue ([^`|]*)", RUNBOOKS.read_text()):
-        subcommand = re.match(r"[a-z]+( [a-z][a-z-]*\b)*", command).group()
+        subcommand = re.match(r"[a-z]+( [a-z][a-z-]*(?!\S))*", command).group()
         options.setdefault(subcommand, set()).update(re.findall(r"--[a-z-]+", command))
     for subcommand, used in options.items():
         text = subprocess.run([program, *subcommand.split(), "--help"], capture_output=True, text=True).stdout

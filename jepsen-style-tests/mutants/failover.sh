@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks that the failover suite detects bugs with generated scenarios: in a node, in a worker, and in release 1.1.0, whose .NET
+# Checks that the failover suite detects bugs with generated workloads: in a node, in a worker, and in release 1.1.0, whose .NET
 # worker acked ordered batches backwards. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../.." || exit 1
 . tests/scripts/suite.sh
@@ -18,8 +18,10 @@ on_failure() { tail -30 "$scratch/run"; }
 for project in src/RaftQueue "$application"; do
   jepsen-style-tests/mutants/build.sh "$project" >"$scratch/build" 2>&1 || abort "the mutant build succeeds" "$scratch/build"
 done
+# These faults are fixed, because a generated change of leader often crashes this mutant before the checkers see its history.
+schedule="after 1s kill followers for 1.5s$(printf '; after 4s kill followers for 1.5s%.0s' {1..5})"
 RAFTQUEUE_MUTANT=CutOffLeaderCommits check "a node that confirms before it replicates is detected" \
-  detects "A write is confirmed only when a majority" --shrink 0 --seconds 90 \
+  detects "A write is confirmed only when a majority" --shrink 0 --schedule "$schedule" \
   --program out/mutants/src/RaftQueue/bin/Mutants/net10.0/raftqueue
 RAFTQUEUE_WORKER_MUTANT=AckBeforeHandlerEnds check "a worker that acks before its handler ends is detected" \
   detects "A job succeeds only when its handler has finished" --shrink 0 --seconds 10 \

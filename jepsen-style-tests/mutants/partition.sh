@@ -12,9 +12,9 @@ run() { # run MUTANT OPTION…
     --program out/mutants/src/RaftQueue/bin/Mutants/net10.0/raftqueue "${@:2}"
 }
 
-detects() { # detects PROPERTY MUTANT SHARDS
+detects() { # detects PROPERTY MUTANT SHARDS [SCHEDULE]
   TMPDIR="$scratch" run "$2" --shards "$3" \
-    --schedule "after 1s cut leader for 4s; after 6s cut leader for 2s; after 4s cut leader for 2s" >"$scratch/run" 2>&1
+    --schedule "${4:-after 1s cut leader for 4s; after 6s cut leader for 2s; after 4s cut leader for 2s}" >"$scratch/run" 2>&1
   grep -m 1 "^FAILED: $1:" "$scratch/run" | cut -c 9-400
 }
 
@@ -27,6 +27,8 @@ if [ $# -gt 0 ]; then
   exit
 fi
 check "a stale read is detected when a partitioned leader keeps serving reads" detects P6 CutOffLeaderReads 1
-check "two concurrent leases are detected when a partitioned leader keeps granting leases" detects P2 CutOffLeaderCommits 1
+# This mutant crashes when it rejoins the cluster, and a crash before the last fault ends the run without checking its history.
+check "two concurrent leases are detected when a partitioned leader keeps granting leases" \
+  detects P2 CutOffLeaderCommits 1 "after 2s cut leader for 6s"
 check "an early lease is detected when a job waits for only one of its dependencies" detects P15 DependentStartsEarly 4
 finish

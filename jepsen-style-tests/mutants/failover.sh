@@ -13,6 +13,8 @@ detects() { # detects PROMISE OPTION…
 
 is_shrunk() { grep -E '^to replay: .* --workload "[0-9]+ changes" --schedule "[^;]*"$' "$scratch/run"; }
 
+keeps_only_the_first_data() { [ "$(find "$scratch"/*/run*/node1 -maxdepth 0 | grep -cv /run1/)" -eq 0 ]; }
+
 on_failure() { tail -30 "$scratch/run"; }
 
 for project in src/RaftQueue "$application"; do
@@ -28,4 +30,5 @@ RAFTQUEUE_WORKER_MUTANT=AckBeforeHandlerEnds check "a worker that acks before it
   --application "'$PWD/out/mutants/$application/bin/Mutants/net10.0/RaftQueue.Failover.Application'"
 check "the backward acks of 1.1.0 are detected" detects "The follow-up jobs of an ordered batch" --release 1.1.0 --seconds 20
 check "they are shrunk to one group and at most one fault" is_shrunk
+check "shrinking keeps the nodes' data of the first run only" keeps_only_the_first_data
 finish

@@ -56,13 +56,17 @@ IReadOnlyList<string> Run(Scenario scenario)
     results[scenario] = outcome;
     if (outcome.Broken is [var broken, ..])
         Console.WriteLine($"broken: {broken.Text}. {broken.Finding}");
-    else if (first is not null)
-        Directory.Delete(outcome.Directory, recursive: true);
     if (first is null)
     {
         (first, shrinkEnd) = (outcome, Clock.Now + options.ShrinkTime.TotalSeconds);
         if (outcome.Broken.Count > 0 && options.ShrinkTime > TimeSpan.Zero)
             Console.WriteLine($"shrinking for up to {options.ShrinkTime.TotalMinutes} minutes: {options.CommandFor(scenario)}");
+    }
+    else
+    {
+        // The nodes' data takes up to 2 GB for each run, so a failure during shrinking keeps only its logs and events.
+        foreach (string directory in outcome.Broken.Count > 0 ? Directory.GetDirectories(outcome.Directory) : [outcome.Directory])
+            Directory.Delete(directory, recursive: true);
     }
 
     return [.. outcome.Broken.Select(guarantee => guarantee.Text)];

@@ -14,6 +14,7 @@ internal sealed class EarlierWork(IReadOnlyList<Uri> servers, Checks checks) : I
     );
     private string _exportLease = "";
     private string _approval = "";
+    private bool _isReserved;
 
     public async Task CreateAsync()
     {
@@ -28,10 +29,17 @@ internal sealed class EarlierWork(IReadOnlyList<Uri> servers, Checks checks) : I
         await EnqueueAsync("overtaker", "earlier:erp");
         await EnqueueAsync("later", "earlier:erp");
         await ExpectRunAsync("overtaker");
+        // From version 4 on, no permit is reserved for a job that waits for an earlier one.
+        _isReserved = (await _client.Administration.GetClusterAsync()).ClusterVersion < 4;
+        if (!_isReserved)
+            await ExpectRunAsync("later");
     }
 
     public async Task RenewReservationAsync() =>
-        checks.That("the previous release's reservation still withholds its permit", await LeaseAsync(waitSeconds: 2) is null);
+        checks.That(
+            _isReserved ? "the previous release's reservation still withholds its permit" : "the earlier lease keeps its permit",
+            await LeaseAsync(waitSeconds: 2) is null
+        );
 
     public async Task FinishAsync()
     {
@@ -40,7 +48,8 @@ internal sealed class EarlierWork(IReadOnlyList<Uri> servers, Checks checks) : I
         await RenewReservationAsync();
         await _client.Leases.AckAsync(_exportLease);
         await ExpectRunAsync("sync");
-        await ExpectRunAsync("later");
+        if (_isReserved)
+            await ExpectRunAsync("later");
 
         string id = await _client.Administration.ChangeJobsAsync(
             new() { Queue = "letters" },

@@ -89,22 +89,45 @@ public sealed class CrossShardDependencyTests : IDisposable
         Assert.Single(_shipments.Lease("shipments"));
     }
 
-    private JobId EnqueueShipment(JobId payment)
+    [Fact]
+    public void AJobThatMissedAFailureIsRevivedByTheDependencyOfWhichItDied()
     {
-        var job = new PlainJob
-        {
-            DependsOn =
-            [
-                new Dependency
-                {
-                    Sequence = payment.Sequence,
-                    Slot = payment.Slot,
-                    Shard = 0,
-                },
-            ],
-        };
+        JobId payment = _payments.Enqueue("payments", new PlainJob())[0];
+        JobId shipment = EnqueueShipment(payment, key: "order-7");
+        Deliver(_shipments.Store.Messages(), _payments);
+        _shipments.DiscardMessages();
+        var both = new PlainJob { DependsOn = [On(shipment), On(payment)] };
+        JobId receipt = _shipments.Enqueue("receipts", both)[0] with { Shard = shipment.Shard };
+        _payments.Run(CommandType.Nack, Bodies.Nack(_payments.Lease("payments"), dead: true));
+        Deliver(_payments.Store.Messages(), _shipments);
+        _shipments.Enqueue("shipments", new PlainJob { Key = "order-7" });
+
+        // The receipt's subscription arrives only after the retry, and the taken key keeps the shipment dead.
+        _payments.Run(CommandType.Retry, Bodies.CancelOrRetry(payment));
+        Deliver(_shipments.Store.Messages(), _payments);
+        _payments.Ack([.. _payments.Lease("payments")]);
+        Deliver(_payments.Store.Messages(), _shipments);
+        Assert.Equal(JobState.Dead, _shipments.Replica.Snapshot(receipt)!.State);
+
+        _shipments.Ack([.. _shipments.Lease("shipments")]);
+        _shipments.Run(CommandType.Retry, Bodies.CancelOrRetry(shipment));
+        _shipments.Ack([.. _shipments.Lease("shipments")]);
+        Assert.Single(_shipments.Lease("receipts"));
+    }
+
+    private JobId EnqueueShipment(JobId payment, string? key = null)
+    {
+        var job = new PlainJob { Key = key, DependsOn = [On(payment)] };
         return _shipments.Enqueue("shipments", job)[0] with { Shard = _shipments.Store.Shard };
     }
+
+    private static Dependency On(JobId id) =>
+        new()
+        {
+            Sequence = id.Sequence,
+            Slot = id.Slot,
+            Shard = id.Shard.Value,
+        };
 
     private static void Deliver(IEnumerable<ShardMessage> messages, Shard target)
     {

@@ -123,10 +123,11 @@ public sealed class FlowRetryTests(TwoShardNode node) : IClassFixture<TwoShardNo
         string shipments = node.NewQueue(shard);
         string payment = await node.EnqueueAsync(_payments);
         string shipment = await node.EnqueueAsync(shipments, Keyed, payment);
-        string witness = await node.EnqueueAsync(node.NewQueue(shard), "{}", shipment, payment);
+        string witness = await node.EnqueueAsync(node.NewQueue(shard), "{}", payment, shipment);
         await node.KillAsync(_payments);
         await node.AwaitAsync(shipment, "dead");
-        await node.AwaitAsync(witness, "dead");
+        // The shipment's death can reach the witness first. Retrying the payment revives only a job that has seen it fail.
+        await node.AwaitErrorAsync(witness, $"dependency {payment} died");
         await node.EnqueueAsync(shipments, Keyed);
 
         await node.RetryAsync(payment);

@@ -77,20 +77,22 @@ public sealed class TwoShardNode : IAsyncLifetime
     {
         Reply accepted = await Http.PostAsync(path, body);
         Assert.True(accepted.Status == 202, accepted.Text);
-        await AwaitStateAsync($"/v1/operations/{accepted.Json["operation"]}", "done");
+        await AwaitFieldAsync($"/v1/operations/{accepted.Json["operation"]}", "state", "done");
     }
 
     /// <summary>Polls until the job is in the given state, because changes from other shards arrive asynchronously.</summary>
-    public Task<JsonNode> AwaitAsync(string id, string state) => AwaitStateAsync($"/v1/jobs/{id}", state);
+    public Task<JsonNode> AwaitAsync(string id, string state) => AwaitFieldAsync($"/v1/jobs/{id}", "state", state);
 
-    private async Task<JsonNode> AwaitStateAsync(string path, string state)
+    public Task<JsonNode> AwaitErrorAsync(string id, string error) => AwaitFieldAsync($"/v1/jobs/{id}", "error", error);
+
+    private async Task<JsonNode> AwaitFieldAsync(string path, string field, string value)
     {
         for (int poll = 0; ; poll++)
         {
             JsonNode current = (await Http.GetReplyAsync(path)).Json;
-            if ((string?)current["state"] == state)
+            if ((string?)current[field] == value)
                 return current;
-            Assert.True(poll < 1_500, $"Did not become {state}: {current.ToJsonString()}");
+            Assert.True(poll < 1_500, $"The {field} did not become {value}: {current.ToJsonString()}");
             await Task.Delay(20);
         }
     }

@@ -4,6 +4,7 @@ using RaftQueue.Overload;
 // Runs each row on a new cluster. Started by run.sh, which creates the control groups and counts the checks.
 List<string> names = [.. args[2..]];
 bool isCurve = names.Remove("--curve");
+bool isExcept = names.Remove("--except");
 int runs = 1;
 if (names.IndexOf("--runs") is >= 0 and int at)
 {
@@ -18,7 +19,7 @@ if (names.Except(rows.Select(row => row.Name)).FirstOrDefault() is { } unknown)
     return 2;
 }
 
-foreach (Row row in rows.Where(row => names.Count == 0 || names.Contains(row.Name)))
+foreach (Row row in rows.Where(row => names.Count == 0 || names.Contains(row.Name) != isExcept))
 {
     var report = new Report(row.Name);
     for (int run = 1; run <= runs; run++)

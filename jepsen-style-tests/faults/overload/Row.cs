@@ -8,8 +8,13 @@ internal sealed record Row(string Name, Workload Workload, Action<Trial> Run, bo
     /// <summary>Whether the leader is paused during the flood, which leaves the other nodes with spare CPU time.</summary>
     public bool PausesLeader { get; private init; }
 
+    /// <summary>The quota of each node during the stall or the flood.</summary>
+    public double Cores { get; private init; } = Trial.SmallQuotaCores;
+
     public static Row[] All(bool isCurve)
     {
+        // With the usual quota, these floods need about 9,000 calls per second, which callers on two cores cannot start.
+        const double Fewer = 0.05;
         return
         [
             new("calm-single", Workload.Jobs(1), trial => Flood.Run(trial, [])),
@@ -22,13 +27,13 @@ internal sealed record Row(string Name, Workload Workload, Action<Trial> Run, bo
             new("batches-https", Workload.Jobs(200), Floods((2, 45)), UsesTls: true),
             new("teams", Workload.Jobs(200), Floods((5, 40)), UsesTokens: true),
             new("status", Workload.Reads("/v1/cluster"), Floods((2, 25))),
-            new("reads", Workload.Reads("/v1/queues/work"), Floods((2, 25))),
+            new("reads", Workload.Reads("/v1/queues/work"), Floods((2, 25))) { Cores = Fewer },
             new("sqs", Workload.SqsMessages, Floods((2, 25))),
             new("large", Workload.LargeJobs(250_000), FloodAboveHalf(minPercent: 40)),
             new("large-failover", Workload.LargeJobs(250_000), FloodAboveHalf(minPercent: 40)) { PausesLeader = true },
-            new("messages", Workload.Messages, FloodAboveHalf(minPercent: 25)),
-            new("completions", Workload.Completions, FloodAboveHalf(minPercent: 25)),
-            new("empty-leases", Workload.EmptyLeases, FloodAboveHalf(minPercent: 25)),
+            new("messages", Workload.Messages, FloodAboveHalf(minPercent: 25)) { Cores = Fewer },
+            new("completions", Workload.Completions, FloodAboveHalf(minPercent: 25)) { Cores = Fewer },
+            new("empty-leases", Workload.EmptyLeases, FloodAboveHalf(minPercent: 25)) { Cores = Fewer },
             new("slow-syncs", Workload.Jobs(2), SlowSyncs.Run) { HasSlowDisks = true },
             new("slow-syncs-https", Workload.Jobs(2), SlowSyncs.Run, UsesTls: true) { HasSlowDisks = true },
             new("healthy", Workload.Jobs(1), HealthyCluster.RunBursts),

@@ -27,7 +27,7 @@ internal static class Stall
             trial.Settle();
             using var producer = new Producer(trial, language);
             producer.Enqueue(count: 20);
-            trial.SetCores(Trial.SmallQuotaCores);
+            trial.SetCores(trial.Row.Cores);
             using (new OpenLoop(ClientLoad * capacity, number => Task.FromResult(producer.EnqueueAsync())))
                 Measure(trial, language, producer.Attempts);
         }

@@ -103,11 +103,11 @@ internal sealed class Trial : IDisposable
             Call("POST /v1/queues/settled/jobs", "{}", node);
     }
 
-    /// <summary>Warms up the nodes, applies the small quota, and returns the requests per second that they then serve.</summary>
+    /// <summary>Warms up the nodes, applies the row's quota, and returns the requests per second that they then serve.</summary>
     public double MeasureCapacity(RawCallers callers)
     {
         callers.Saturate(Row.Workload.Callers, seconds: 2);
-        SetCores(SmallQuotaCores);
+        SetCores(Row.Cores);
         double capacity = callers.Saturate(Row.Workload.Callers, seconds: 8);
         Report.Measure("capacity in requests/s", capacity);
         return capacity;

@@ -2,10 +2,10 @@
 # Gives three real nodes a small CPU quota, and stalls or floods them while callers keep arriving. Checks that the cluster keeps
 # working and recovers, that no confirmed job is lost, and that no rejected job exists.
 #
-#   jepsen-style-tests/faults/overload/run.sh [--runs N] [--curve] [ROW…]
+#   jepsen-style-tests/faults/overload/run.sh [--runs N] [--curve] [--except] [ROW…]
 #
 # ../../README.md lists the rows. Each target applies to the median of N runs, and needs an otherwise idle machine. --curve also
-# measures half the capacity, and the capacity itself.
+# measures half the capacity, and the capacity itself. --except runs the rows that are not named.
 #
 # Needs root, the CPU controller of cgroup v1 or v2, gcc, iproute2, openssl, node, npm and python3-aiohttp. Ends with
 # "N passed, N failed".

@@ -7,6 +7,10 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
     private const string Machines = "root ip systemd-analyze curl jq python3";
     private const string Kubelet = $"{Network} micromamba containerd runc curl openssl jq python3";
 
+    // The rows of the overload suite take 40 minutes together, so the soak records them in three parts.
+    private const string StallRows = "stall stall-https slow-syncs slow-syncs-https healthy healthy-https idle-workers";
+    private const string BatchRows = "batches batches-https teams large large-failover";
+
     [Fact, Suite("simulation", Tier.Core, LastTier = Tier.Core)]
     public void Simulation() => Script("jepsen-style-tests/Simulation/run.sh 100");
 
@@ -63,16 +67,16 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
         Script("jepsen-style-tests/faults/gray/run.sh", needs: $"{Network} {Clients} gcc strace micromamba");
 
     [Fact, Suite("overload", Tier.All, LastTier = Tier.All)]
-    public void Overload() =>
-        Script(
-            "jepsen-style-tests/faults/overload/run.sh --runs 3 "
-                + "stall stall-https single batches teams healthy messages slow-syncs",
-            needs: $"{Network} {Clients} gcc openssl"
-        );
+    public void Overload() => RunOverload("stall stall-https single batches teams healthy messages slow-syncs");
 
     [Fact, Suite("overload-long", Tier.Soak, Lane = Lane.Alone)]
-    public void OverloadLong() =>
-        Script("jepsen-style-tests/faults/overload/run.sh --runs 3", needs: $"{Network} {Clients} gcc openssl");
+    public void OverloadLong() => RunOverload($"--except {StallRows} {BatchRows}");
+
+    [Fact, Suite("overload-stalls", Tier.Soak, Lane = Lane.Alone)]
+    public void OverloadStalls() => RunOverload(StallRows);
+
+    [Fact, Suite("overload-batches", Tier.Soak, Lane = Lane.Alone)]
+    public void OverloadBatches() => RunOverload(BatchRows);
 
     [Fact, Suite("power-loss", Tier.All, LastTier = Tier.All)]
     public void PowerLoss() => Script("jepsen-style-tests/faults/power-loss/run.sh --short", needs: Disks);
@@ -103,4 +107,7 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
 
     [Fact, Suite("scale", Tier.Soak, Lane = Lane.Alone)]
     public void Scale() => Script("tests/benchmarks/scale/run.sh");
+
+    private void RunOverload(string rows) =>
+        Script($"jepsen-style-tests/faults/overload/run.sh --runs 3 {rows}", needs: $"{Network} {Clients} gcc openssl");
 }

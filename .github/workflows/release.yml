@@ -16,6 +16,16 @@ jobs:
   audit:
     uses: ./.github/workflows/audit.yml
 
+  # The page of release tests must list every suite as passed for the tagged sources.
+  record:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: tests/scripts/suites.py pending | diff /dev/null -
+
   # A machine builds the native executable and the image only for its own architecture.
   build:
     strategy:
@@ -61,7 +71,7 @@ jobs:
 
   # Only this job has write permissions, and it runs no code from the repository or its dependencies.
   draft:
-    needs: [ci, audit, smoke]
+    needs: [ci, audit, record, smoke]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

@@ -4,7 +4,7 @@
 Usage:
   suites.py hash                         prints the hash of everything that a release's artifacts are built from
   suites.py list TIER [NAME… | PART/N]   prints "NAME LANE" for the tier's suites, for some of them, or for every Nth
-  suites.py pending                      does the same for the suites of the soak that have not passed for this hash
+  suites.py pending                      does the same for the soak's suites that have not passed for this hash, and failed ones
   suites.py add NAME SECONDS EXIT-CODE   records a run, whose result files are in out/suites
   suites.py page                         writes the record into docs/internals/release-tests.md
 
@@ -22,7 +22,8 @@ TIERS = ["core", "all", "soak"]
 PAGE = Path("docs/internals/release-tests.md")
 PRODUCT = """
     src clients/python/src clients/python/pyproject.toml clients/typescript/src clients/typescript/*.json
-    clients/typescript/build.mjs cluster-config packaging Dockerfile docker-compose.cluster.yml Directory.* global.json :!*.md
+    clients/typescript/build.mjs cluster-config packaging Dockerfile .dockerignore docker-compose.cluster.yml Directory.*
+    global.json :!*.md
 """
 HEADER = "| Suite | Result | Duration | Checks | Fresh seeds | Failed runs before |\n| --- | --- | ---: | ---: | ---: | ---: |\n"
 
@@ -100,13 +101,20 @@ def line_of(row):
     return f"| {' | '.join(row)} |\n"
 
 
+def listed_suites(record):
+    """Returns the suites of the soak, and any other that has run, so that the failure of a short form is not overlooked."""
+    soak = suites_of("soak")
+    return [name for name in all_suites() if name in soak or name in record]
+
+
 def pending():
     record = read_record()
-    return [name for name in suites_of("soak") if name not in record or record[name][1] != "passed"]
+    return [name for name in listed_suites(record) if name not in record or record[name][1] != "passed"]
 
 
 def write_page():
-    record, suites = read_record(), suites_of("soak")
+    record = read_record()
+    suites = listed_suites(record)
     rows = "".join(line_of(record.get(name, [name, "not run", "", "", "", ""])) for name in suites)
     summary = f"{len(suites) - len(pending())} of {len(suites)} suites have passed for the sources `{product_hash()}`."
     introduction = PAGE.read_text().partition("## Results\n")[0]

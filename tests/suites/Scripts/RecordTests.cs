@@ -63,6 +63,17 @@ public sealed class RecordTests(ITestOutputHelper output) : SuiteTest(output)
         Assert.True(IsPending());
     }
 
+    [Fact]
+    public void AShortFormIsPendingOnlyAfterItHasFailed()
+    {
+        CreateRepository();
+        Assert.False(IsPending("long-tests"));
+        Record(total: 2, passed: 1, exitCode: 1, "long-tests");
+        Suites("page");
+        Directory.Delete(Scratch.Path("out"), recursive: true);
+        Assert.True(IsPending("long-tests"));
+    }
+
     private void CreateRepository()
     {
         foreach (string folder in (string[])["src", "docs/internals", "out/suites"])
@@ -72,13 +83,13 @@ public sealed class RecordTests(ITestOutputHelper output) : SuiteTest(output)
         Run($"git init -q {Scratch.Path(".")}");
     }
 
-    private void Record(int total, int passed, int exitCode)
+    private void Record(int total, int passed, int exitCode, string name = "long-tests-x5")
     {
-        Write("out/suites/long-tests-x5_1.trx", $"""<TestRun><Counters total="{total}" passed="{passed}" /></TestRun>""");
-        Suites("add", "long-tests-x5", "65", $"{exitCode}");
+        Write($"out/suites/{name}_1.trx", $"""<TestRun><Counters total="{total}" passed="{passed}" /></TestRun>""");
+        Suites("add", name, "65", $"{exitCode}");
     }
 
-    private bool IsPending() => Suites("pending").Contains("long-tests-x5 ", StringComparison.Ordinal);
+    private bool IsPending(string name = "long-tests-x5") => Suites("pending").Contains($"{name} ", StringComparison.Ordinal);
 
     private string Suites(params string[] arguments) =>
         Run($"env -C {Scratch.Path(".")} {Path.Combine(Root, "tests/scripts/suites.py")} {arguments}");

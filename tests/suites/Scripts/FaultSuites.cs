@@ -8,8 +8,8 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
     private const string Kubelet = $"{Network} micromamba containerd runc curl openssl jq python3";
 
     // The rows of the overload suite take 40 minutes together, so the soak records them in three parts.
-    private const string StallRows = "stall stall-https slow-syncs slow-syncs-https healthy healthy-https idle-workers";
-    private const string BatchRows = "batches batches-https teams large large-failover";
+    private const string HttpsRows = "stall-https single-https batches-https slow-syncs-https healthy-https";
+    private const string LargeRows = "large large-failover";
 
     [Fact, Suite("simulation", Tier.Core, LastTier = Tier.Core)]
     public void Simulation() => Script("jepsen-style-tests/Simulation/run.sh 100");
@@ -70,13 +70,13 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
     public void Overload() => RunOverload("stall stall-https single batches teams healthy messages slow-syncs");
 
     [Fact, Suite("overload-long", Tier.Soak, Lane = Lane.Alone)]
-    public void OverloadLong() => RunOverload($"--except {StallRows} {BatchRows}");
+    public void OverloadLong() => RunOverload($"--except {HttpsRows} {LargeRows}");
 
-    [Fact, Suite("overload-stalls", Tier.Soak, Lane = Lane.Alone)]
-    public void OverloadStalls() => RunOverload(StallRows);
+    [Fact, Suite("overload-https", Tier.Soak, Lane = Lane.Alone)]
+    public void OverloadHttps() => RunOverload(HttpsRows);
 
-    [Fact, Suite("overload-batches", Tier.Soak, Lane = Lane.Alone)]
-    public void OverloadBatches() => RunOverload(BatchRows);
+    [Fact, Suite("overload-large", Tier.Soak, Lane = Lane.Alone)]
+    public void OverloadLarge() => RunOverload(LargeRows);
 
     [Fact, Suite("power-loss", Tier.All, LastTier = Tier.All)]
     public void PowerLoss() => Script("jepsen-style-tests/faults/power-loss/run.sh --short", needs: Disks);

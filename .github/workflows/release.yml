@@ -16,7 +16,7 @@ jobs:
   audit:
     uses: ./.github/workflows/audit.yml
 
-  # The page of release tests must list every suite as passed for the tagged sources.
+  # The page of release tests must list every suite as passed for the tagged sources, and the changelog must be dated.
   record:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
@@ -25,6 +25,7 @@ jobs:
         with:
           persist-credentials: false
       - run: tests/scripts/suites.py pending | diff /dev/null -
+      - run: "! grep '^## .*Unreleased' CHANGELOG.md"
 
   # A machine builds the native executable and the image only for its own architecture.
   build:

@@ -29,9 +29,14 @@ reveals() { # reveals MUTANT
   differs unmutated "$1"
 }
 
+newest_version() { sed -n 's/.* byte Newest = \([0-9]*\);/\1/p' "$1/src/RaftQueue.Primitives/ClusterVersions.cs"; }
+
 on_failure() { echo "        replay: $0 $seeds. See \"Changing what is stored\" in docs/internals/development.md."; }
 
 previous="$(tests/scripts/previous-release.sh)" || abort "the previous release is available"
+# The logs have the version before the newest, so they would not test the newest rules of any other previous release.
+[ "$(newest_version "$previous")" -eq $(($(newest_version .) - 1)) ] ||
+  abort "the previous release's newest cluster version is the one before this tree's"
 mkdir -p "$previous/$replay" && cp -p "$replay"/*.cs{,proj} "$previous/$replay"
 {
   dotnet build "$previous/$replay" -c Release -v q -nologo -p:RestoreLockedMode=false &&

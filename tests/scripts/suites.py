@@ -12,6 +12,7 @@ The record is out/records/HASH.md. The page holds a copy, so that a soak can con
 """
 
 import hashlib
+import os
 import re
 import subprocess
 import sys
@@ -19,6 +20,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 TIERS = ["core", "all", "soak"]
+RELEASE_SOAK_MINUTES = 60
 PAGE = Path("docs/internals/release-tests.md")
 PRODUCT = """
     src clients/python/src clients/python/pyproject.toml clients/typescript/src clients/typescript/*.json
@@ -72,23 +74,29 @@ def record_path():
 
 
 def read_record():
-    """Returns the latest row of each suite. This machine's rows are newer than those of the page."""
+    """Returns the latest row of each suite. This machine's row is the latest, unless the page's has seen more failures."""
     record, page = record_path(), PAGE.read_text()
     text = (page if f"`{record.stem}`" in page else "") + (record.read_text() if record.exists() else "")
     rows = [line[2:-2].split(" | ") for line in text.splitlines() if re.match(r"\| \S+ \| (passed|FAILED) \|", line)]
-    return {row[0]: row for row in rows}
+    return {row[0]: row for row in sorted(rows, key=failures_until)}
+
+
+def failures_until(row):
+    return int(row[5] or 0) + (row[1] == "FAILED")
 
 
 def add(name, seconds, exit_code):
     results = [ElementTree.parse(file).find(".//{*}Counters") for file in Path("out/suites").glob(f"{name}_*.trx")]
     total, passed = (sum(int(result.get(count)) for result in results) for count in ("total", "passed"))
     has_passed = exit_code == "0" and 0 < passed == total
+    if has_passed and int(os.environ.get("SOAK_MINUTES") or RELEASE_SOAK_MINUTES) < RELEASE_SOAK_MINUTES:
+        return  # A shortened soak is no evidence for a release.
     log = Path(f"out/suites/{name}.log")
     output = log.read_text(errors="replace") if log.exists() else ""
     checks = re.findall(r"^(\d+) passed, \d+ failed$", output, re.MULTILINE) or [passed]
     seeds = re.findall(r"^fresh seeds: (\d+)", output, re.MULTILINE) or [""]
     earlier = read_record().get(name)
-    failures = int(earlier[5] or 0) + (earlier[1] == "FAILED") if earlier else 0
+    failures = failures_until(earlier) if earlier else 0
     duration = "{}:{:02}".format(*divmod(int(seconds), 60))
     row = [name, "passed" if has_passed else "FAILED", duration, str(checks[-1]), seeds[-1], str(failures or "")]
     record = record_path()

@@ -6,6 +6,8 @@ namespace RaftQueue.Suites.Scripts;
 [Suite("runner", Tier.Core)]
 public sealed class RecordTests(ITestOutputHelper output) : SuiteTest(output)
 {
+    private int _soakMinutes = 60;
+
     [Theory]
     [InlineData(Tier.Core)]
     [InlineData(Tier.All)]
@@ -74,6 +76,31 @@ public sealed class RecordTests(ITestOutputHelper output) : SuiteTest(output)
         Assert.True(IsPending("long-tests"));
     }
 
+    [Fact]
+    public void AnOlderPassOnThisMachineDoesNotHideAFailureOnThePage()
+    {
+        CreateRepository();
+        Record(total: 2, passed: 2, exitCode: 0);
+        string record = Assert.Single(Directory.GetFiles(Scratch.Path("out/records")));
+        string passed = File.ReadAllText(record);
+        Record(total: 2, passed: 1, exitCode: 1);
+        Suites("page");
+        File.WriteAllText(record, passed);
+        Assert.True(IsPending());
+
+        Record(total: 2, passed: 2, exitCode: 0);
+        Assert.False(IsPending());
+    }
+
+    [Fact]
+    public void AShortenedSoakRecordsNoPass()
+    {
+        CreateRepository();
+        _soakMinutes = 1;
+        Record(total: 2, passed: 2, exitCode: 0);
+        Assert.True(IsPending());
+    }
+
     private void CreateRepository()
     {
         foreach (string folder in (string[])["src", "docs/internals", "out/suites"])
@@ -92,5 +119,5 @@ public sealed class RecordTests(ITestOutputHelper output) : SuiteTest(output)
     private bool IsPending(string name = "long-tests-x5") => Suites("pending").Contains($"{name} ", StringComparison.Ordinal);
 
     private string Suites(params string[] arguments) =>
-        Run($"env -C {Scratch.Path(".")} {Path.Combine(Root, "tests/scripts/suites.py")} {arguments}");
+        Run($"env -C {Scratch.Path(".")} SOAK_MINUTES={_soakMinutes} {Path.Combine(Root, "tests/scripts/suites.py")} {arguments}");
 }

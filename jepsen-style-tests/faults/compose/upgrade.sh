@@ -14,7 +14,7 @@ clean_up() {
   remove_containers
 }
 
-on_failure() { tail -20 "$scratch"/{guide,load}.log; }
+on_failure() { tail -n 20 "$scratch"/{guide,load}.log; }
 
 cluster_has() { curl -fsS --noproxy '*' "http://127.0.0.1:${RAFTQUEUE_PORTS}1/v1/cluster" | jq -e "$1" >/dev/null; }
 
@@ -29,7 +29,10 @@ runs_new_image() { [ "$(docker ps -q --filter "ancestor=$RAFTQUEUE_IMAGE" | wc -
 previous="$(tests/scripts/previous-release.sh program)" || abort "the previous release builds"
 publish "$scratch/program"
 publish="$previous/out/program" build_image
-docker compose -f "$previous/docker-compose.cluster.yml" up -d --wait >"$scratch/up.log" 2>&1 ||
+# The Compose guide adds the user's own services to the project, and the upgrade must leave them alone.
+echo "services: { app: { image: $RAFTQUEUE_BASE, command: sleep infinity, networks: [clients] } }" >"$scratch/app.yml"
+COMPOSE_FILE+=":$scratch/app.yml"
+docker compose -f "$previous/docker-compose.cluster.yml" -f "$scratch/app.yml" up -d --wait >"$scratch/up.log" 2>&1 ||
   abort "the previous release starts" "$scratch/up.log"
 rm -r "$scratch/published"
 publish="$scratch/program" build_published

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using System.Text.Json;
 using RaftQueue.Primitives;
 
@@ -144,32 +145,21 @@ public sealed class FaultTests
             string shard = Path.Combine(cluster.Data, $"node{node}", "shard-0");
             CorruptPages(Path.Combine(shard, "checkpoint"));
             long jobs = Jobs;
+            using var http = new HttpClient { BaseAddress = cluster.Http(node) };
             await Run.UntilAsync("the node has restarted itself", async () =>
             {
+                // New jobs need only pages that are in memory, whereas a search needs the evicted ones.
+                await TryGetAsync(http, "v1/jobs?queue=load&payloadContains=absent&consistency=stale");
                 // On a busy machine, the node can become the leader. Its restart then interrupts the load.
                 jobs += (await EnqueueDelayedJobsAsync(cluster, 2000)).Code == 0 ? 2000 : 0;
                 return HasRestartedItself(process);
             });
             Assert.InRange(await cluster.CountAsync("load", "scheduled"), jobs, long.MaxValue);
-            using var http = new HttpClient { BaseAddress = cluster.Http(node) };
             await Run.UntilAsync("the node has the complete state", async () =>
-            {
-                try
-                {
-                    using HttpResponseMessage queue = await http.GetAsync(
-                        new Uri("v1/queues/load?consistency=stale", UriKind.Relative)
-                    );
-                    if (!queue.IsSuccessStatusCode)
-                        return false;
-                    JsonElement found = JsonDocument.Parse(await queue.Content.ReadAsStringAsync()).RootElement;
-                    return found.GetProperty("counts").GetProperty("scheduled").GetInt64()
-                        == await cluster.CountAsync("load", "scheduled");
-                }
-                catch (HttpRequestException exception) when (exception.HttpRequestError == HttpRequestError.ConnectionError)
-                {
-                    return false; // not listening yet
-                }
-            });
+                await TryGetAsync(http, "v1/queues/load?consistency=stale") is { } queue
+                && queue.GetProperty("counts").GetProperty("scheduled").GetInt64()
+                    == await cluster.CountAsync("load", "scheduled")
+            );
 
             // Wait for the repair on disk. If the log reached back far enough, the node rebuilt its state from the log, and the
             // corrupt page remains on disk until the next checkpoint.
@@ -182,6 +172,23 @@ public sealed class FaultTests
         finally
         {
             await cluster.DisposeAsync();
+        }
+    }
+
+    /// <summary>Returns the response's body, or null if the node is restarting or cannot serve the request yet.</summary>
+    private static async Task<JsonElement?> TryGetAsync(HttpClient http, string path)
+    {
+        try
+        {
+            using HttpResponseMessage response = await http.GetAsync(new Uri(path, UriKind.Relative));
+            if ((int)response.StatusCode >= 500)
+                return null;
+            Assert.Equal(HttpStatusCode.OK, response.StatusCode);
+            return JsonDocument.Parse(await response.Content.ReadAsStringAsync()).RootElement;
+        }
+        catch (HttpRequestException)
+        {
+            return null;
         }
     }
 

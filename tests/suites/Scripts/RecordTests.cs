@@ -119,5 +119,5 @@ public sealed class RecordTests(ITestOutputHelper output) : SuiteTest(output)
     private bool IsPending(string name = "long-tests-x5") => Suites("pending").Contains($"{name} ", StringComparison.Ordinal);
 
     private string Suites(params string[] arguments) =>
-        Run($"env -C {Scratch.Path(".")} SOAK_MINUTES={_soakMinutes} {Path.Combine(Root, "tests/scripts/suites.py")} {arguments}");
+        Run($"env -C {Scratch.Path(".")} SOAK_MINUTES={_soakMinutes} {Root}/tests/scripts/suites.py {arguments}");
 }

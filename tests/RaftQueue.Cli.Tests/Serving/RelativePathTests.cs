@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 namespace RaftQueue.Cli.Tests;
 
 /// <summary>Runs a node whose working directory is not the directory of its settings file.</summary>
+[Trait("Category", "Long")]
 public sealed class RelativePathTests : IDisposable
 {
     private readonly Scratch _settings = new();

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Validates the model that docs/benchmarks.md uses to predict throughput on larger machines. Three nodes are each limited to a
+# Measures how much throughput several shards add if the leader lacks processor time. Three nodes are each limited to a
 # share of one processor. The processor time per job on the leader and the followers of one shard predicts the speedup of four
 # shards whose leaders are spread over all nodes. Fails if the prediction is off by more than 20%.
 # Needs root and the cgroup cpu controller. Takes two minutes and uses ports 25900 to 27000 on 127.0.0.1.

@@ -79,7 +79,11 @@ def patch_of(step):
 def steps_send_only_their_changes(t):
     writes = run_steps(t)
     expect("the whole states", whole_states(writes), [1])
-    require("no write grows with the earlier steps", max(len(json.dumps(write)) for write in writes) < STEP_BYTES + 400)
+    # Each step logs a line. Lines accumulate while another extension is in flight, and the next write carries them all.
+    sizes = [len(json.dumps(write | {"logs": []})) for write in writes]
+    require(f"no write grows with the earlier steps: {sizes}", max(sizes) < STEP_BYTES + 300)
+    lines = {json.dumps([write["resumeSequence"], line]) for write in writes for line in write.get("logs", [])}
+    require("no write repeats the log lines of earlier steps", len(lines) <= STEPS)
 
 
 def steps_survive_lost_and_delayed_patches(t):

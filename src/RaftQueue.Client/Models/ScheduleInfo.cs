@@ -39,6 +39,6 @@ public sealed record ScheduleInfo
     /// <summary>The id of the job that the schedule created most recently.</summary>
     public string? LastJob { get; init; }
 
-    /// <summary>The most recent rejection of one of the schedule's jobs.</summary>
+    /// <summary>The most recent rejection of one of the schedule's jobs, or why its next times cannot be computed.</summary>
     public ScheduleError? LastError { get; init; }
 }

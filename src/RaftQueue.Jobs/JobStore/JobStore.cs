@@ -450,6 +450,12 @@ public sealed partial class JobStore : IDisposable
     /// <inheritdoc cref="RecurringJobs.AwaitingTimes"/>
     public IEnumerable<ScheduleTiming> AwaitingTimes() => _recurring.AwaitingTimes();
 
+    /// <inheritdoc cref="Schedules.SetAside"/>
+    public void SetAsideSchedule(ReadOnlySpan<byte> name) => _state.Schedules.SetAside(name);
+
+    /// <inheritdoc cref="Schedules.ReturnSetAside"/>
+    public void ReturnSetAsideSchedules() => _state.Schedules.ReturnSetAside();
+
     /// <inheritdoc cref="RecurringJobs.TryWrite"/>
     public bool TryWriteSchedule(ReadOnlySpan<byte> name, in MessagePackWriter writer) => _recurring.TryWrite(name, writer);
 

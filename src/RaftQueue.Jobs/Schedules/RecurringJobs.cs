@@ -1,4 +1,3 @@
-using System.Text;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
@@ -291,18 +290,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
     private ScheduleTiming TimingOf(long slot)
     {
         ScheduleRecord schedule = _schedules.Load(slot);
-        ScheduleSpec spec = SpecOf(schedule);
-        return new ScheduleTiming(
-            schedule.NameText(),
-            schedule.Number,
-            spec.Cron.IsEmpty ? null : Encoding.UTF8.GetString(spec.Cron),
-            spec.DayMatch,
-            spec.TimeZone.IsEmpty ? null : Encoding.UTF8.GetString(spec.TimeZone),
-            spec.EveryMs,
-            spec.Missed,
-            schedule.KnownThroughMs,
-            JobLimits.KnownScheduleTimes - schedule.Count
-        );
+        return ScheduleTiming.Of(schedule.NameText(), schedule.Number, SpecOf(schedule), schedule.KnownThroughMs, schedule.Count);
     }
 
     private ScheduleSpec SpecOf(in ScheduleRecord schedule)

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace RaftQueue.Jobs;
 
 /// <summary>The input that the leader needs to compute the next fire times of a recurring schedule.</summary>
@@ -20,4 +22,19 @@ public sealed record ScheduleTiming(
     MissedChoice Missed,
     long AfterMs,
     int FreeCapacity
-);
+)
+{
+    /// <summary>Describes a schedule that has stored <paramref name="count"/> upcoming fire times.</summary>
+    public static ScheduleTiming Of(byte[] name, ulong number, scoped in ScheduleSpec spec, long knownThroughMs, int count) =>
+        new(
+            name,
+            number,
+            spec.Cron.IsEmpty ? null : Encoding.UTF8.GetString(spec.Cron),
+            spec.DayMatch,
+            spec.TimeZone.IsEmpty ? null : Encoding.UTF8.GetString(spec.TimeZone),
+            spec.EveryMs,
+            spec.Missed,
+            knownThroughMs,
+            JobLimits.KnownScheduleTimes - count
+        );
+}

@@ -16,6 +16,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         Comparer<(byte[] Name, long)>.Create((one, other) => one.Name.AsSpan().SequenceCompareTo(other.Name))
     );
     private readonly SortedSet<long> _needingTimes = [];
+    private readonly HashSet<long> _setAside = [];
     private readonly Dictionary<long, (byte[] Queue, int Count, long Bytes)> _byQueue = []; // by NamedQueues.HashOf
 
     // These two serve only monitoring. They must not affect the replicated state, because a restart forgets skipped runs.
@@ -44,6 +45,24 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
 
     /// <summary>Records that a run created no job. The schedule is overdue from its first such run until its next job.</summary>
     public void RunSkipped(long slot, long timeMs) => _skipping.AddIfAbsent(slot, timeMs);
+
+    /// <summary>
+    /// Leaves a schedule out of <see cref="NeedingTimes"/> until it changes, or until <see cref="ReturnSetAside"/>. Only the
+    /// leader reads that index, so this is not replicated.
+    /// </summary>
+    public void SetAside(ReadOnlySpan<byte> name)
+    {
+        long slot = Find(name);
+        if (_needingTimes.Remove(slot))
+            _setAside.Add(slot);
+    }
+
+    /// <summary>Undoes every <see cref="SetAside"/>.</summary>
+    public void ReturnSetAside()
+    {
+        _needingTimes.UnionWith(_setAside);
+        _setAside.Clear();
+    }
 
     public void JobCreated(long slot) => _skipping.Remove(slot);
 
@@ -196,6 +215,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         blobs.Free(schedule.Spec);
         _sorted.Remove((schedule.NameText(), slot));
         _needingTimes.Remove(slot);
+        _setAside.Remove(slot);
         _withoutTimer.Remove(slot);
         _skipping.Remove(slot);
         _slab.Free(slot);
@@ -231,6 +251,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
 
     private void UpdateIndexes(long slot, in ScheduleRecord schedule)
     {
+        _setAside.Remove(slot);
         if (schedule.Count <= JobLimits.KnownScheduleTimes / 2)
             _needingTimes.Add(slot);
         else

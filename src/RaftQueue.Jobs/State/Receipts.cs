@@ -12,8 +12,9 @@ namespace RaftQueue.Jobs.State;
 /// is confirmed. The receipts in that range are discarded, and only the range is remembered.
 /// </summary>
 /// <remarks>
-/// A sender only sends its oldest <see cref="JobLimits.MaxMessagesInFlight"/> unconfirmed messages. Once such a batch has
-/// arrived, no receipt is left for a confirmed message that precedes the end of the batch, even if a message keeps failing.
+/// A sender only sends its oldest <see cref="JobLimits.MaxMessagesInFlight"/> unconfirmed messages, not counting invalid
+/// ones. Once such a batch has arrived, no receipt is left for a confirmed message that precedes the end of the batch,
+/// even if a message keeps failing.
 /// </remarks>
 internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
 {

@@ -69,6 +69,19 @@ public static class CommandTypes
                 or CommandType.CancelEvents
                 or CommandType.NameQueue;
 
+    /// <summary>Returns whether the command is one that the leader proposes by itself.</summary>
+    public static bool IsInternal(this CommandType type) =>
+            type
+            is CommandType.Settings
+                or CommandType.Tick
+                or CommandType.Checkpoint
+                or CommandType.TestOnly
+                or CommandType.ScheduleTimes
+                or CommandType.SyncQuotas
+                or CommandType.RemoveHistory
+                or CommandType.ReserveTurn
+                or CommandType.Delivered;
+
     /// <summary>Returns whether the command is idempotent even without an idempotency key.</summary>
     public static bool IsRepeatable(this CommandType type) =>
         type

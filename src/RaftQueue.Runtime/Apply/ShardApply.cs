@@ -402,6 +402,10 @@ internal sealed class ShardApply
         {
             RevokeGrants(_output.Take(result));
         }
+        else if (result.Code == ResultCode.InvalidCommand && result.Type.IsInternal() && _node.IsFromCurrentBoot(result.RequestNumber))
+        {
+            Replica.RejectedCommands.Add(result.Type);
+        }
     }
 
     /// <summary>
@@ -482,7 +486,8 @@ internal sealed class ShardApply
             Store.ShareFullLimits(shard => _node.StoreOf(shard));
     }
 
-    private void Publish()
+    /// <summary>Makes the state's status visible to the other loops.</summary>
+    public void Publish()
     {
         long publishedDueMs = Link.NextDueMs;
         bool hadDueWork = Link.Applied.HasDueWork;

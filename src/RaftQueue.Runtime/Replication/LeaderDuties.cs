@@ -36,7 +36,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
     private const long QuietMicroseconds = 5_000_000;
 
     private readonly ScheduleDuty _schedules = new(replica, node);
-    private readonly OutboxDuty _outbox = new(replica);
+    private readonly OutboxDuty _outbox = new(replica, node);
     private readonly HistoryDuty _history = new(replica);
     private readonly QuotaDuty _quotas = new(replica, node);
     private LogIndex _tickIndex;
@@ -97,15 +97,19 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
         if (_tickIndex <= applied.Index && TickIsDue(applied, nowMicroseconds))
             Tick(applied, nowMicroseconds);
         replica.Upgrades.Run(nowMicroseconds);
-        _schedules.Run(nowMicroseconds);
-        _outbox.Run(nowMicroseconds);
-        _quotas.Run(nowMicroseconds);
-        _history.Run(nowMicroseconds);
+        if (MayPropose(CommandType.ScheduleTimes))
+            _schedules.Run(nowMicroseconds);
+        if (MayPropose(CommandType.Delivered))
+            _outbox.Run(nowMicroseconds);
+        if (MayPropose(CommandType.SyncQuotas))
+            _quotas.Run(nowMicroseconds);
+        if (MayPropose(CommandType.RemoveHistory))
+            _history.Run(nowMicroseconds);
         // The replay of earlier terms is not growth.
         bool isDiskFull = applied.Term == replica.Raft.Term && (node.IsDiskFull || replica.VotersAreFull);
         link.Reserve.Update(isDiskFull, applied.Pages.AllocatedPages);
         ReplicatedSettings settings = replica.Loop.Configuration.StateLimits.SettingsAfter(applied.Settings);
-        if (_settingsIndex <= applied.Index && settings != applied.Settings)
+        if (_settingsIndex <= applied.Index && settings != applied.Settings && MayPropose(CommandType.Settings))
         {
             _settingsIndex = replica.Raft.LastIndex.Next;
             replica.Proposals.AddOwn(CommandType.Settings, CommandBodies.Settings(settings));
@@ -119,6 +123,8 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
             _checkpointIndex = replica.Raft.LastIndex.Next;
             replica.Proposals.AddOwn(CommandType.Checkpoint, CommandBodies.Empty);
         }
+
+        bool MayPropose(CommandType type) => replica.RejectedCommands.MayPropose(type, nowMicroseconds);
     }
 
     public long NextDeadline(long nowMicroseconds)

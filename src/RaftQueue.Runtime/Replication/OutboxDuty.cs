@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using RaftQueue.Consensus;
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
@@ -9,15 +10,17 @@ namespace RaftQueue.Runtime;
 
 /// <summary>
 /// On the leader, delivers the messages that jobs have for other shards and records each result in this shard's log. Delivery is
-/// idempotent. Runs on the replica loop unless noted otherwise.
+/// idempotent. A message that its receiver finds invalid is kept, but set aside for the term, so that it delays no other.
+/// Runs on the replica loop unless noted otherwise.
 /// </summary>
-internal sealed class OutboxDuty(ShardReplica replica)
+internal sealed class OutboxDuty(ShardReplica replica, NodeShared node)
 {
     private const int MaxBatchMessages = JobLimits.MaxMessagesInFlight;
     private const int MaxBatchBytes = 1 << 20; // the last message of a batch may exceed this limit
     private const long RetryMicroseconds = 1_000_000;
     private const long UpgradeWaitMicroseconds = 50_000;
 
+    private ImmutableHashSet<ulong> _setAside = []; // message numbers
     private int _inFlight;
     private long _notBefore;
     private LogIndex _index;
@@ -28,6 +31,7 @@ internal sealed class OutboxDuty(ShardReplica replica)
     /// </summary>
     public void TermStarted()
     {
+        _setAside = [];
         _notBefore = 0;
         _index = LogIndex.Zero;
     }
@@ -50,21 +54,31 @@ internal sealed class OutboxDuty(ShardReplica replica)
         if (applied.Term != replica.Raft.Term)
             return;
         _inFlight = 1;
+        ImmutableHashSet<ulong> setAside = _setAside;
         replica.Apply.Post(() =>
         {
-            List<ShardMessage> messages = NextBatch(replica.Apply.Store);
-            byte version = replica.Apply.Store.ClusterVersion;
-            replica.Loop.Post(now => Begin(messages, version, now));
+            JobStore store = replica.Apply.Store;
+            (List<ShardMessage> messages, byte version, LogIndex index) = (NextBatch(store, setAside), store.ClusterVersion, store.AppliedIndex);
+            replica.Loop.Post(now => Begin(messages, version, index, now));
         });
     }
 
     /// <summary>Returns the next batch of messages for other shards, limited in count and size. Runs on the apply loop.</summary>
-    private static List<ShardMessage> NextBatch(JobStore store)
+    private static List<ShardMessage> NextBatch(JobStore store, ImmutableHashSet<ulong> setAside)
     {
         var messages = new List<ShardMessage>();
+        var blockedMoves = new HashSet<ShardId>(); // A receiver rejects a move until the previous one has arrived.
         int bytes = 0;
         foreach (ShardMessage message in store.Messages())
         {
+            bool isMove = message.Type == CommandType.MovedJob;
+            if (setAside.Contains(message.From.Sequence) || (isMove && blockedMoves.Contains(message.To)))
+            {
+                if (isMove)
+                    blockedMoves.Add(message.To);
+                continue;
+            }
+
             messages.Add(message);
             bytes += message.Body.Length;
             if (messages.Count == MaxBatchMessages || bytes > MaxBatchBytes)
@@ -74,7 +88,7 @@ internal sealed class OutboxDuty(ShardReplica replica)
         return messages;
     }
 
-    private void Begin(List<ShardMessage> messages, byte clusterVersion, long nowMicroseconds)
+    private void Begin(List<ShardMessage> messages, byte clusterVersion, LogIndex appliedIndex, long nowMicroseconds)
     {
         // During an upgrade, a message may use features of a version that its shard does not have yet.
         if (messages.Exists(message => replica.Loop.Shard(message.To).Link.Applied.ClusterVersion < clusterVersion))
@@ -85,6 +99,8 @@ internal sealed class OutboxDuty(ShardReplica replica)
         }
 
         _inFlight = messages.Count;
+        if (messages.Count == 0) // Only a later entry can add a message that is not set aside.
+            _index = appliedIndex.Next;
         foreach (ShardMessage message in messages)
             _ = DeliverAsync(message);
     }
@@ -101,6 +117,16 @@ internal sealed class OutboxDuty(ShardReplica replica)
     private void OnDelivered(ShardMessage message, CommandOutcome outcome, long nowMicroseconds)
     {
         _inFlight--;
+        if (outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.InvalidCommand })
+        {
+            _setAside = _setAside.Add(message.From.Sequence);
+            node.Log.Error(
+                $"shard {replica.Shard}: shard {message.To} rejected the {message.Type} message {message.From.Sequence} as invalid. "
+                    + "The message is kept, and the next leader sends it again. Report this bug."
+            );
+            return;
+        }
+
         if (outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok })
         {
             _notBefore = nowMicroseconds + RetryMicroseconds;

@@ -12,11 +12,17 @@ namespace RaftQueue.Runtime;
 /// Daylight saving time is handled according to the hour field. <c>*</c>, <c>*/n</c>, <c>0/n</c>, <c>0-23</c> and <c>0-23/n</c>
 /// are intervals, which fire whenever the local clock shows a matching time: a skipped hour adds no run, and a repeated hour runs
 /// twice. All other values are fixed times: a time in a skipped hour fires once right after the gap, and a time in a repeated
-/// hour fires only the first time. Cronos decides this from the syntax of each field, so expressions are normalized to one syntax
-/// per meaning.
+/// hour fires only the first time. Cronos only matches wall times, because it does not see the gaps of zones such as Dublin's,
+/// whose daylight offset is negative.
 /// </remarks>
 public sealed class Cron
 {
+    /// <summary>No clock change repeats more than this.</summary>
+    private const long MaxRepeatedMs = 86_400_000;
+
+    /// <summary>The start of the year 2500. Cronos does not search later years.</summary>
+    private const long EndOfCalendarMs = 16_725_225_600_000;
+
     private static readonly Dictionary<string, string> Macros = new(StringComparer.OrdinalIgnoreCase)
     {
         ["@yearly"] = "0 0 1 1 *",
@@ -40,24 +46,18 @@ public sealed class Cron
         CronField.DayOfWeek,
     ];
 
-    private readonly CronValues[] _values;
     private readonly CronExpression[] _expressions;
-    private readonly TimeZoneInfo _zone;
+    private readonly ZoneRules _zone;
     private readonly bool _isInterval;
 
-    private Cron(string[] parts, CronValues[] values, DayMatch dayMatch, TimeZoneInfo zone)
+    private Cron(string[] parts, CronValues[] values, DayMatch dayMatch, ZoneRules zone)
     {
-        _values = values;
         _zone = zone;
         string hours = parts[2].Replace("0-23", "*", StringComparison.Ordinal).Replace('?', '*');
         if (hours.StartsWith("0/", StringComparison.Ordinal))
             hours = $"*{hours[1..]}";
         _isInterval = hours == "*" || (hours.StartsWith("*/", StringComparison.Ordinal) && !hours.Contains(','));
-        // Rewrite the hour step in a normalized form, because the Cronos parser rejects a step of 24 hours or more, and leading
-        // zeros in a step.
-        if (_isInterval)
-            hours = values[2].Numbers.Count == 1 ? "0-0" : $"*/{values[2].Numbers.ElementAt(1)}";
-        string time = $"{values[0]} {values[1]} {(_isInterval ? hours : values[2].ToString())}";
+        string time = $"{values[0]} {values[1]} {values[2]}";
         bool eitherDay = dayMatch == DayMatch.Either && parts[3][0] is not ('*' or '?') && parts[5][0] is not ('*' or '?');
         string[] days = eitherDay
             ? [$"{values[3]} {values[4]} *", $"* {values[4]} {values[5]}"]
@@ -72,7 +72,7 @@ public sealed class Cron
     public static bool TryParse(
         string text,
         DayMatch dayMatch,
-        TimeZoneInfo zone,
+        ZoneRules zone,
         [NotNullWhen(true)] out Cron? cron,
         out string error
     )
@@ -133,22 +133,31 @@ public sealed class Cron
         return next;
     }
 
+    /// <summary>Searches the periods in which the zone's offset is constant, one after the other.</summary>
     private long? Next(CronExpression expression, long afterMs)
     {
-        DateTimeOffset after = DateTimeOffset.FromUnixTimeMilliseconds(afterMs);
-        while (expression.GetNextOccurrence(after, _zone) is { } next)
+        long shownMs = long.MinValue; // the latest wall time of the earlier periods
+        for (long startMs = afterMs - MaxRepeatedMs; startMs < EndOfCalendarMs; )
         {
-            // Cronos moves a time in a skipped hour to after the gap, even for intervals, so such results are filtered out.
-            if (!_isInterval || Matches(next))
-                return next.ToUnixTimeMilliseconds();
-            after = next;
+            (long offsetMs, long endMs) = _zone.OffsetAt(startMs);
+            if (endMs > afterMs)
+            {
+                // A fixed time continues after what the clock has shown, which includes a gap and excludes a repetition.
+                long wallAfterMs =
+                    _isInterval ? Math.Max(afterMs, startMs - 1) + offsetMs
+                    : startMs > afterMs ? shownMs
+                    : Math.Max(afterMs + offsetMs, shownMs);
+                DateTime wallAfter = DateTimeOffset.FromUnixTimeMilliseconds(wallAfterMs).UtcDateTime;
+                if (expression.GetNextOccurrence(wallAfter) is not { } wall)
+                    return null;
+                long timeMs = new DateTimeOffset(wall).ToUnixTimeMilliseconds() - offsetMs;
+                if (timeMs < endMs)
+                    return Math.Max(timeMs, startMs);
+            }
+
+            (shownMs, startMs) = (Math.Max(shownMs, endMs - 1 + offsetMs), endMs);
         }
 
         return null;
     }
-
-    private bool Matches(DateTimeOffset local) =>
-        _values[0].Numbers.Contains(local.Second)
-        && _values[1].Numbers.Contains(local.Minute)
-        && _values[2].Numbers.Contains(local.Hour);
 }

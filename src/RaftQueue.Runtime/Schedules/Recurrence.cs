@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using RaftQueue.Jobs;
-using TimeZoneConverter;
 
 namespace RaftQueue.Runtime;
 
@@ -9,8 +8,6 @@ namespace RaftQueue.Runtime;
 /// </summary>
 public sealed class Recurrence
 {
-    private const int MaxZoneNameLength = 64;
-
     private readonly Cron? _cron;
     private readonly long _everyMs;
 
@@ -24,7 +21,7 @@ public sealed class Recurrence
     public static bool TryFromCron(
         string expression,
         DayMatch dayMatch,
-        TimeZoneInfo zone,
+        ZoneRules zone,
         [NotNullWhen(true)] out Recurrence? recurrence,
         out string error
     )
@@ -38,19 +35,23 @@ public sealed class Recurrence
     public static Recurrence Every(long milliseconds) => new(null, milliseconds);
 
     /// <summary>
-    /// Finds a time zone by its IANA or Windows name; null means UTC. Returns false if this machine does not know the zone.
+    /// Computes the next times of a stored schedule with this machine's time zone data. Returns false and a user-facing error
+    /// message if there are none.
     /// </summary>
-    public static bool TryFindZone(string? name, [NotNullWhen(true)] out TimeZoneInfo? zone)
+    /// <param name="missedUntilMs">Of the occurrences until this time, only the last is returned.</param>
+    public static bool TryContinue(ScheduleTiming schedule, long missedUntilMs, out List<long> times, out string error)
     {
-        zone = TimeZoneInfo.Utc;
-        if (name is null)
-            return true;
-        // .NET converts Windows names only with ICU, which the executable does not use on Linux.
-        return name.Length <= MaxZoneNameLength
-            && (
-                TimeZoneInfo.TryFindSystemTimeZoneById(name, out zone)
-                || (TZConvert.TryWindowsToIana(name, out string? iana) && TimeZoneInfo.TryFindSystemTimeZoneById(iana, out zone))
-            );
+        (times, error) = ([], "");
+        Recurrence? recurrence = null;
+        if (schedule.EveryMs is { } everyMs)
+            recurrence = Every(everyMs);
+        else if (ZoneDatabase.System.TryFind(schedule.TimeZone, out ZoneRules? zone, out error))
+            TryFromCron(schedule.Cron!, schedule.DayMatch, zone, out recurrence, out error);
+        if (recurrence is null)
+            return false;
+        times = recurrence.Next(recurrence.BeforeLast(schedule.AfterMs, missedUntilMs), schedule.FreeCapacity);
+        error = times.Count == 0 ? "The schedule has no further occurrence." : "";
+        return times.Count > 0;
     }
 
     /// <summary>
@@ -89,5 +90,8 @@ public sealed class Recurrence
         return low;
     }
 
-    private long? Next(long afterMs) => _cron is null ? afterMs + _everyMs : _cron.Next(afterMs);
+    private long? Next(long afterMs) =>
+        _cron is not null ? _cron.Next(afterMs)
+        : afterMs + _everyMs <= JobLimits.MaxTimeMs ? afterMs + _everyMs
+        : null;
 }

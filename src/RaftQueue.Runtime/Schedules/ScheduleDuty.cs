@@ -1,3 +1,4 @@
+using System.Text;
 using RaftQueue.Jobs;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
@@ -7,17 +8,18 @@ namespace RaftQueue.Runtime;
 /// <summary>
 /// On the leader, computes the next times of recurring schedules and writes them to the log, because other nodes may have
 /// different time zone data. The computation runs on the apply loop, which owns the schedules and may block on time zone files.
-/// Everything else runs on the replica loop.
+/// Everything else runs on the replica loop. A schedule whose times cannot be computed is set aside for a while, so that it
+/// delays no other.
 /// </summary>
 internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
 {
     private const int MaxSchedules = 64;
-    private const long RetryMicroseconds = 1_000_000;
+    private const long RetryMicroseconds = 10_000_000;
 
-    private readonly HashSet<ulong> _logged = []; // schedules whose error was logged; apply loop only
+    private readonly HashSet<(ulong Number, string Error)> _logged = []; // apply loop only
     private byte[]? _times;
     private bool _isComputing;
-    private long _notBefore;
+    private long _retryAt = long.MaxValue; // when the schedules that are set aside return
     private LogIndex _index;
 
     /// <summary>
@@ -27,7 +29,6 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
     public void TermStarted()
     {
         _times = null;
-        _notBefore = 0;
         _index = LogIndex.Zero;
     }
 
@@ -42,87 +43,77 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
         if (node.IsDiskFull || replica.VotersAreFull)
             return;
         AppliedView applied = replica.Link.Applied;
+        bool isRetry = nowMicroseconds >= _retryAt;
         if (_times is { } times)
         {
             _times = null;
             _index = replica.Raft.LastIndex.Next;
             replica.Proposals.AddOwn(CommandType.ScheduleTimes, times);
         }
-        else if (applied.AwaitsScheduleTimes && !_isComputing && _index <= applied.Index && nowMicroseconds >= _notBefore)
+        else if ((applied.AwaitsScheduleTimes || isRetry) && !_isComputing && _index <= applied.Index)
         {
             _isComputing = true;
+            _retryAt = isRetry ? long.MaxValue : _retryAt;
             long nowMs = replica.NextStampMs();
-            replica.Apply.Post(() =>
-            {
-                byte[]? computed = Compute(replica.Apply.Store, nowMs);
-                replica.Loop.Post(at => Computed(computed, at));
-            });
+            replica.Apply.Post(() => Compute(replica.Apply.Store, nowMs, isRetry));
         }
     }
 
-    private void Computed(byte[]? times, long nowMicroseconds)
+    /// <summary>Builds a command with the next times of some schedules that are running out of them. Runs on the apply loop.</summary>
+    private void Compute(JobStore store, long nowMs, bool isRetry)
     {
-        _isComputing = false;
-        _times = times;
-        if (times is null)
-            _notBefore = nowMicroseconds + RetryMicroseconds;
-    }
-
-    /// <summary>
-    /// Computes the next run times of the schedules that are running out of them, and returns the body of a command that stores
-    /// those times. Returns null if none could be computed. Runs on the apply loop.
-    /// </summary>
-    private byte[]? Compute(JobStore store, long nowMs)
-    {
+        if (isRetry)
+            store.ReturnSetAsideSchedules();
         using var items = new PooledBuffer();
+        ScheduleTiming[] schedules = [.. store.AwaitingTimes().Take(MaxSchedules)];
         int count = 0;
-        foreach (ScheduleTiming schedule in store.AwaitingTimes())
+        foreach (ScheduleTiming schedule in schedules)
         {
-            List<long> times = TimesOf(schedule, nowMs);
-            if (times.Count == 0)
-                continue;
-            ScheduleTimesItem.Write(
-                new MessagePackWriter(items),
-                schedule.Name,
-                schedule.Number,
-                schedule.AfterMs,
-                times.ToArray()
-            );
-            if (++count == MaxSchedules)
-                break;
+            if (TryWriteItem(schedule, nowMs, items, out string error))
+                count++;
+            else
+                SetAside(store, schedule, error);
         }
 
-        if (count == 0)
-            return null;
         using var body = new PooledBuffer();
         ScheduleTimesCommand.WriteStart(new MessagePackWriter(body), count);
         body.Write(items.WrittenSpan);
-        return body.WrittenSpan.ToArray();
+        byte[]? times = count == 0 ? null : body.WrittenSpan.ToArray();
+        replica.Apply.Publish();
+        replica.Loop.Post(at => Computed(times, hasSetAside: count < schedules.Length, at));
     }
 
-    private List<long> TimesOf(ScheduleTiming schedule, long nowMs)
+    private void Computed(byte[]? times, bool hasSetAside, long nowMicroseconds)
     {
-        string error = $"the time zone {schedule.TimeZone} is unknown on this node";
-        Recurrence? recurrence = null;
-        if (schedule.EveryMs is { } everyMs)
-            recurrence = Recurrence.Every(everyMs);
-        else if (Recurrence.TryFindZone(schedule.TimeZone, out TimeZoneInfo? zone))
-            Recurrence.TryFromCron(schedule.Cron!, schedule.DayMatch, zone, out recurrence, out error);
-        if (recurrence is null)
+        (_isComputing, _times) = (false, times);
+        if (hasSetAside)
+            _retryAt = Math.Min(_retryAt, nowMicroseconds + RetryMicroseconds);
+    }
+
+    /// <summary>Checks the item as the shard will, because one invalid item would make it reject the whole command.</summary>
+    private static bool TryWriteItem(ScheduleTiming schedule, long nowMs, PooledBuffer items, out string error)
+    {
+        // After a long outage, skip the missed run times, unless the schedule is configured to run every missed occurrence.
+        long missedUntilMs = schedule.Missed == MissedChoice.All ? 0 : nowMs - JobLimits.MissedScheduleMs;
+        if (!Recurrence.TryContinue(schedule, missedUntilMs, out List<long> times, out error))
+            return false;
+        using var item = new PooledBuffer();
+        ScheduleTimesItem.Write(new MessagePackWriter(item), schedule.Name, schedule.Number, schedule.AfterMs, [.. times]);
+        var reader = new MessagePackReader(item.WrittenSpan);
+        if (!ScheduleTimesItem.TryRead(ref reader, out _))
         {
-            if (_logged.Add(schedule.Number))
-                node.Log.Error(
-                    $"schedule {System.Text.Encoding.UTF8.GetString(schedule.Name)} cannot advance while this node "
-                        + $"is the leader: {error}"
-                );
-            return [];
+            error = $"The times {string.Join(", ", times)} are not valid successors of {schedule.AfterMs}.";
+            return false;
         }
 
-        // After a long outage, skip the missed run times, unless the schedule is configured to run every missed occurrence.
-        long after =
-            schedule.Missed == MissedChoice.All
-                ? schedule.AfterMs
-                : recurrence.BeforeLast(schedule.AfterMs, nowMs - JobLimits.MissedScheduleMs);
-        return recurrence.Next(after, schedule.FreeCapacity);
+        items.Write(item.WrittenSpan);
+        return true;
+    }
+
+    private void SetAside(JobStore store, ScheduleTiming schedule, string error)
+    {
+        store.SetAsideSchedule(schedule.Name);
+        if (_logged.Add((schedule.Number, error)))
+            node.Log.Error($"schedule {Encoding.UTF8.GetString(schedule.Name)} cannot advance while this node leads. {error}");
     }
 }

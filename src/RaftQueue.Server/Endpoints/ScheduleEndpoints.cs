@@ -21,8 +21,7 @@ internal static class ScheduleEndpoints
         "schedules",
         static (context, consistency, after, limit) =>
             context.Services.Schedules.ListAsync(context.Caller, consistency, after, limit),
-        static (ReplyWriter reply, Caller caller, ShardId shard, scoped ref MessagePackReader row, long _) =>
-            ScheduleReplies.TryWrite(reply, caller, shard, ref row)
+        ScheduleReplies.TryWrite
     );
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)

@@ -119,7 +119,7 @@ internal static class ImportCommand
     {
         Jobs.DayMatch days = schedule.DayMatch == DayMatch.Both ? Jobs.DayMatch.Both : Jobs.DayMatch.Either;
         if (
-            !Recurrence.TryFindZone(schedule.TimeZone, out TimeZoneInfo? zone)
+            !ZoneDatabase.System.TryFind(schedule.TimeZone, out ZoneRules? zone, out _)
             || !Cron.TryParse(schedule.Cron!, days, zone, out Cron? cron, out _)
         )
             yield break;

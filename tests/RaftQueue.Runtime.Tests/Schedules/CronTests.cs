@@ -34,7 +34,7 @@ public sealed class CronTests
     public void FollowsTheLocalClockAcrossDaylightSavingChanges(string cron, string after, string expected)
     {
         TimeZoneInfo berlin = TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin");
-        Cron parsed = Parse(cron, berlin);
+        Cron parsed = Parse(cron, Zones.Find("Europe/Berlin"));
         var local = DateTime.Parse(after, CultureInfo.InvariantCulture);
         long time = new DateTimeOffset(local, berlin.GetUtcOffset(local))
             .AddMilliseconds(after.Length > 10 ? 0 : -1)
@@ -68,7 +68,7 @@ public sealed class CronTests
     [InlineData("30 */36 * * *")]
     public void AStepOfADayMatchesEveryMidnightHour(string cron)
     {
-        Cron parsed = Parse(cron, TimeZoneInfo.FindSystemTimeZoneById("America/Havana"));
+        Cron parsed = Parse(cron, Zones.Find("America/Havana"));
         long time = DateTimeOffset.Parse("2026-10-31T12:00Z", CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
         foreach (string wanted in new[] { "2026-11-01T04:30Z", "2026-11-01T05:30Z", "2026-11-02T05:30Z" })
         {
@@ -94,7 +94,7 @@ public sealed class CronTests
     [InlineData("  0 0  1 jan,Jul * ", "2026-07-01 2027-01-01", "2026-02-03")]
     public void DaysFollowVixiesRules(string cron, string expected, string after)
     {
-        Cron parsed = Parse(cron, TimeZoneInfo.Utc);
+        Cron parsed = Parse(cron, ZoneRules.Utc);
         long time = new DateTimeOffset(DateTime.Parse(after, CultureInfo.InvariantCulture), default).ToUnixTimeMilliseconds();
         foreach (string day in expected.Split(' '))
         {
@@ -113,7 +113,7 @@ public sealed class CronTests
     [InlineData("0 0 1-31/2147483647 1-12/2147483647 0-7/2147483647", "00:00")]
     public void AStepMayBeOfAnyLength(string cron, string expected)
     {
-        Cron parsed = Parse(cron, TimeZoneInfo.Utc);
+        Cron parsed = Parse(cron, ZoneRules.Utc);
         long time = 0;
         foreach (string wanted in expected.Split(' '))
         {
@@ -124,10 +124,10 @@ public sealed class CronTests
 
     [Fact]
     public void SixFieldsBeginWithTheSecond() =>
-        Assert.Equal(1_010_000, Parse("*/10 * * * * *", TimeZoneInfo.Utc).Next(1_000_000));
+        Assert.Equal(1_010_000, Parse("*/10 * * * * *", ZoneRules.Utc).Next(1_000_000));
 
     [Fact]
-    public void AnImpossibleDateHasNoOccurrence() => Assert.Null(Parse("0 0 31 2 *", TimeZoneInfo.Utc).Next(0));
+    public void AnImpossibleDateHasNoOccurrence() => Assert.Null(Parse("0 0 31 2 *", ZoneRules.Utc).Next(0));
 
     [Theory]
     [InlineData("61 * * * *", "61 is not a valid minute: use 0 to 59.")]
@@ -170,11 +170,11 @@ public sealed class CronTests
     )]
     public void AnErrorNamesTheFieldItsValueAndTheValidRange(string cron, string error)
     {
-        Assert.False(Cron.TryParse(cron, DayMatch.Either, TimeZoneInfo.Utc, out _, out string actualError));
+        Assert.False(Cron.TryParse(cron, DayMatch.Either, ZoneRules.Utc, out _, out string actualError));
         Assert.Equal(error, actualError);
     }
 
-    private static Cron Parse(string text, TimeZoneInfo zone)
+    private static Cron Parse(string text, ZoneRules zone)
     {
         Assert.True(Cron.TryParse(text, DayMatch.Either, zone, out Cron? cron, out string error), error);
         return cron;

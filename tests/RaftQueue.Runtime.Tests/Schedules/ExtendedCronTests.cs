@@ -62,15 +62,12 @@ public sealed class ExtendedCronTests
     [InlineData("Pacific Standard Time", -420)]
     [InlineData("India Standard Time", 330)]
     [InlineData("UTC+12", 720)]
-    public void FindsAZoneByItsWindowsName(string name, int julyOffsetMinutes)
-    {
-        Assert.True(Recurrence.TryFindZone(name, out TimeZoneInfo? zone));
-        Assert.Equal(TimeSpan.FromMinutes(julyOffsetMinutes), zone.GetUtcOffset(Start.AddMonths(6)));
-    }
+    public void FindsAZoneByItsWindowsName(string name, int julyOffsetMinutes) =>
+        Assert.Equal(julyOffsetMinutes * 60_000, Zones.Find(name).OffsetAt(Start.AddMonths(6).ToUnixTimeMilliseconds()).OffsetMs);
 
     private static IEnumerable<DateTimeOffset> Occurrences(string text, DayMatch dayMatch, int count)
     {
-        Assert.True(Recurrence.TryFromCron(text, dayMatch, TimeZoneInfo.Utc, out Recurrence? cron, out string error), error);
+        Assert.True(Recurrence.TryFromCron(text, dayMatch, ZoneRules.Utc, out Recurrence? cron, out string error), error);
         return cron.Next(Start.ToUnixTimeMilliseconds(), count).Select(DateTimeOffset.FromUnixTimeMilliseconds);
     }
 }

@@ -25,7 +25,7 @@ public sealed class RecurrenceTests
     {
         if (cron is null)
             return Recurrence.Every(Hour);
-        Assert.True(Recurrence.TryFromCron(cron, Jobs.DayMatch.Either, TimeZoneInfo.Utc, out Recurrence? recurrence, out _));
+        Assert.True(Recurrence.TryFromCron(cron, Jobs.DayMatch.Either, ZoneRules.Utc, out Recurrence? recurrence, out _));
         return recurrence;
     }
 }

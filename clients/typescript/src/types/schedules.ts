@@ -42,7 +42,7 @@ export interface Schedule {
   nextRuns: string[];
   /** The id of the job that the schedule enqueued last. */
   lastJob?: string;
-  /** The last run that was skipped because the queue rejected the job. */
+  /** The last run that was skipped because the queue rejected the job, or why the next runs cannot be computed. */
   lastError?: { at: string; code: string; detail: string };
   /** Whether the job's payload and headers are omitted because the token may not read them. */
   payloadHidden?: boolean;

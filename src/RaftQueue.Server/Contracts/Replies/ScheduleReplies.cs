@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Text;
 using System.Text.Json;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
@@ -17,7 +16,7 @@ internal static class ScheduleReplies
     private const int NextRuns = 5;
     private const int MaxJobDepth = 128;
 
-    public static bool TryWrite(ReplyWriter reply, Caller caller, ShardId shard, scoped ref MessagePackReader body)
+    public static bool TryWrite(ReplyWriter reply, Caller caller, ShardId shard, scoped ref MessagePackReader body, long nowMs)
     {
         if (!ScheduleView.TryRead(ref body, out ScheduleView schedule))
             return false;
@@ -52,8 +51,9 @@ internal static class ScheduleReplies
         );
         reply.Member("overlap"u8, schedule.Spec.SkipsOverlap ? "skip" : "allow");
         reply.Member("paused"u8, schedule.Paused);
+        long[] nextRuns = Next(schedule, nowMs, out string? error);
         reply.BeginArray("nextRuns"u8);
-        foreach (long time in Next(schedule))
+        foreach (long time in nextRuns)
             reply.Time(time);
         reply.EndArray();
         if (schedule.LastSequence != 0)
@@ -61,8 +61,16 @@ internal static class ScheduleReplies
                 "lastJob"u8,
                 new JobId(schedule.LastSequence, schedule.LastShard ?? shard, schedule.LastSlot).ToString()
             );
-        if (schedule.ErrorAtMs is { } at)
-            WriteError(reply, at, schedule.Error);
+        if (error is not null)
+        {
+            WriteError(reply, nowMs, "cannot_advance", error);
+        }
+        else if (schedule.ErrorAtMs is { } at)
+        {
+            Problem problem = Outcomes.Rejected(schedule.Error) ?? Outcomes.Unknown;
+            WriteError(reply, at, problem.Code.Text, problem.Detail);
+        }
+
         reply.EndObject();
         return true;
     }
@@ -87,36 +95,30 @@ internal static class ScheduleReplies
     }
 
     /// <summary>Returns the next run times: those stored in the state, followed by ones that this node computes.</summary>
-    private static IEnumerable<long> Next(scoped in ScheduleView schedule)
+    /// <param name="error">Why the schedule gets no further times, or null.</param>
+    private static long[] Next(scoped in ScheduleView schedule, long nowMs, out string? error)
     {
-        Recurrence? recurrence = null;
-        if (schedule.Spec.EveryMs is { } everyMs)
-            recurrence = Recurrence.Every(everyMs);
-        else if (
-            Recurrence.TryFindZone(
-                schedule.Spec.TimeZone.IsEmpty ? null : Encoding.UTF8.GetString(schedule.Spec.TimeZone),
-                out TimeZoneInfo? zone
-            )
-        )
-            Recurrence.TryFromCron(
-                Encoding.UTF8.GetString(schedule.Spec.Cron),
-                schedule.Spec.DayMatch,
-                zone,
-                out recurrence,
-                out _
-            );
-        IEnumerable<long> further = recurrence?.Next(schedule.KnownThroughMs, NextRuns) ?? [];
-        return schedule.Times.Concat(further).Take(NextRuns);
+        error = null;
+        long[] times = schedule.Times;
+        if (times.Length > JobLimits.KnownScheduleTimes / 2)
+            return times[..NextRuns];
+        var timing = ScheduleTiming.Of([], schedule.Number, schedule.Spec, schedule.KnownThroughMs, times.Length);
+        if (!Recurrence.TryContinue(timing with { FreeCapacity = NextRuns }, 0, out List<long> further, out string cause))
+            error = cause;
+        long[] next = [.. times.Concat(further).Take(NextRuns)];
+        // A schedule fires only while two times are stored. This node may know a time zone that the leader lacks.
+        if (error is null && times.Length < 2 && next[0] < nowMs - JobLimits.MissedScheduleMs)
+            error = "The leader has not stored the schedule's next times. Check its log and its disk space.";
+        return next;
     }
 
-    private static void WriteError(ReplyWriter reply, long at, ResultCode code)
+    private static void WriteError(ReplyWriter reply, long at, string code, string detail)
     {
-        Problem problem = Outcomes.Rejected(code) ?? Outcomes.Unknown;
         reply.BeginObject("lastError"u8);
         reply.Name("at"u8);
         reply.Time(at);
-        reply.Member("code"u8, problem.Code.Text);
-        reply.Member("detail"u8, problem.Detail);
+        reply.Member("code"u8, code);
+        reply.Member("detail"u8, detail);
         reply.EndObject();
     }
 }

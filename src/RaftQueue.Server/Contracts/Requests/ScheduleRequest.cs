@@ -125,16 +125,20 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
         {
             _errors.Add("everyMs", "cron and everyMs are mutually exclusive.");
         }
-        else if (!Recurrence.TryFindZone(_zone, out TimeZoneInfo? zone))
+        else if (_zone is not null && ZoneDatabase.IsMachineSpecific(_zone))
         {
-            _errors.Add("timeZone", $"Unknown time zone {_zone}. Use an IANA name, such as Europe/Berlin.");
+            _errors.Add("timeZone", $"{_zone} can differ between nodes. Use an IANA name, such as Europe/Berlin.");
+        }
+        else if (!ZoneDatabase.System.TryFind(_zone, out ZoneRules? zone, out string zoneError))
+        {
+            _errors.Add("timeZone", zoneError);
         }
         else if (!Recurrence.TryFromCron(_cron, _dayMatch ?? default, zone, out Recurrence? recurrence, out string error))
         {
             string last = _cron.TrimEnd().Split(' ', '\t')[^1];
             _errors.Add(
                 "cron",
-                Recurrence.TryFindZone(last, out _)
+                ZoneDatabase.System.TryFind(last, out _, out _)
                     ? $"{last} is a time zone. Remove it, and set it as the schedule's time zone."
                     : error
             );
@@ -150,7 +154,7 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
         var spec = new ScheduleSpec
         {
             Cron = Encoding.UTF8.GetBytes(_cron ?? ""),
-            TimeZone = Encoding.UTF8.GetBytes(_zone ?? ""),
+            TimeZone = Encoding.UTF8.GetBytes(_zone is null ? "" : ZoneDatabase.System.SpellingOf(_zone)),
             EveryMs = _everyMs,
             Missed = _missed,
             SkipsOverlap = _skipsOverlap,

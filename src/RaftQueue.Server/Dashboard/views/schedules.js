@@ -160,7 +160,9 @@ function Row({ schedule, edit, refresh }) {
         ${
           lastError?.code === 'unique_conflict'
             ? html`<br /><small>Skipped a duplicate <${Time} at=${lastError.at} /></small>`
-            : lastError && html`<br /><span class="alarm">Rejected <${Time} at=${lastError.at} />: ${lastError.detail}</span>`
+            : lastError?.code === 'cannot_advance'
+              ? html`<br /><span class="alarm">Cannot advance: ${lastError.detail}</span>`
+              : lastError && html`<br /><span class="alarm">Rejected <${Time} at=${lastError.at} />: ${lastError.detail}</span>`
         }</span></td>
       <td class="actions">${
         may('operate') &&

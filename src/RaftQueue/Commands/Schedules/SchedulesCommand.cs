@@ -69,7 +69,11 @@ internal static class SchedulesCommand
             schedule,
             ClientJson.Default.ScheduleInfo,
             static now =>
-                Console.Out.WriteLine($"{now.Name} {(now.Paused ? "paused" : $"runs next at {Times(now.NextRuns[0])}")}")
+                Console.Out.WriteLine(
+                    now.Paused ? $"{now.Name} paused"
+                    : now.NextRuns is [var next, ..] ? $"{now.Name} runs next at {Times(next)}"
+                    : $"{now.Name} cannot advance. {now.LastError?.Detail}"
+                )
         );
 
     private static Command BuildChange(
@@ -90,13 +94,12 @@ internal static class SchedulesCommand
         var table = new TextTable("NAME", "WHEN", "QUEUE", "NEXT (LOCAL)", "NEXT (UTC)", "");
         foreach (ScheduleInfo schedule in schedules)
         {
-            DateTimeOffset next = schedule.NextRuns[0];
             string remark =
                 schedule.Paused ? "paused"
                 : schedule.LastError is { Code: "unique_conflict" } duplicate ? $"skipped a duplicate at {Utc(duplicate.At)}"
                 : schedule.LastError is { } error ? $"{error.Code} at {Utc(error.At)}"
                 : "";
-            (string local, string utc) = IsManual(schedule) ? ("", "") : (Local(next), Utc(next));
+            (string local, string utc) = !IsManual(schedule) && schedule.NextRuns is [var next, ..] ? (Local(next), Utc(next)) : ("", "");
             table.Add(schedule.Name, When(schedule), schedule.Queue, local, utc, remark);
         }
 
@@ -116,7 +119,7 @@ internal static class SchedulesCommand
         if (schedule.LastJob is not null)
             Console.Out.WriteLine($"last job: {schedule.LastJob}");
         if (schedule.LastError is { } error)
-            Console.Out.WriteLine($"rejected: {Times(error.At)}, {error.Code}: {error.Detail}");
+            Console.Out.WriteLine($"{(error.Code == "cannot_advance" ? "error:   " : "rejected:")} {Times(error.At)}, {error.Code}: {error.Detail}");
         foreach (DateTimeOffset next in IsManual(schedule) ? [] : schedule.NextRuns)
             Console.Out.WriteLine($"next:     {Times(next)}");
     }

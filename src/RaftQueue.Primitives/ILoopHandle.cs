@@ -3,6 +3,9 @@ namespace RaftQueue.Primitives;
 /// <summary>A handle to a running loop. Thread-safe.</summary>
 public interface ILoopHandle
 {
+    /// <summary>Whether the loop's own thread is running the body, or is about to.</summary>
+    bool IsBusy => false;
+
     /// <summary>Schedules the body to run soon. A wakeup during a run is not lost, but causes another run.</summary>
     void Wake();
 

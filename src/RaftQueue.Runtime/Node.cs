@@ -81,6 +81,9 @@ public sealed class Node : IAsyncDisposable
 
     public bool IsReady => Problem == NodeProblem.None;
 
+    /// <summary>Whether a loop that requests need for more than disk I/O has work.</summary>
+    public bool IsBusy => _parts.IsBusy;
+
     /// <summary>How long a write to the log has recently taken, including its sync.</summary>
     public long SyncMs => _shared.Wal.WriteTimes.MinMs;
 

@@ -24,6 +24,9 @@ internal sealed record NodeParts(
 
     public IEnumerable<LoopStatus> Loops => _loops.Select(each => each.Loop.Status);
 
+    /// <inheritdoc cref="Node.IsBusy"/>
+    public bool IsBusy => Replica.Handle?.IsBusy == true || ApplyLoops.Any(static loop => loop.Handle?.IsBusy == true);
+
     public static NodeParts Open(NodeOptions options, NodeEnvironment environment)
     {
         OpenedDirectory directory = OpenedDirectory.Open(options, environment);

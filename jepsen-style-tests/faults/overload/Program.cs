@@ -5,14 +5,9 @@ using RaftQueue.Overload;
 List<string> names = [.. args[2..]];
 bool isCurve = names.Remove("--curve");
 bool isExcept = names.Remove("--except");
-int runs = 1;
-if (names.IndexOf("--runs") is >= 0 and int at)
-{
-    runs = int.Parse(names[at + 1], CultureInfo.InvariantCulture);
-    names.RemoveRange(at, 2);
-}
-
-Row[] rows = Row.All(isCurve);
+int runs = TakeNumber("--runs") ?? 1;
+int? cores = TakeNumber("--cores");
+Row[] rows = [.. Row.All(isCurve).Select(row => row with { VisibleCores = cores ?? row.VisibleCores })];
 if (names.Except(rows.Select(row => row.Name)).FirstOrDefault() is { } unknown)
 {
     Console.Error.WriteLine($"'{unknown}' is not an option or one of {string.Join(", ", rows.Select(row => row.Name))}.");
@@ -42,3 +37,12 @@ foreach (Row row in rows.Where(row => names.Count == 0 || names.Contains(row.Nam
 }
 
 return 0;
+
+int? TakeNumber(string option)
+{
+    if (names.IndexOf(option) is not (>= 0 and int at))
+        return null;
+    int number = int.Parse(names[at + 1], CultureInfo.InvariantCulture);
+    names.RemoveRange(at, 2);
+    return number;
+}

@@ -5,6 +5,11 @@ internal sealed record Row(string Name, Workload Workload, Action<Trial> Run, bo
 {
     public bool HasSlowDisks { get; private init; }
 
+    public bool HidesSchedstat { get; private init; }
+
+    /// <summary>A container without a CPU limit sees all cores of its machine, however few it receives.</summary>
+    public int VisibleCores { get; init; } = 2;
+
     /// <summary>Whether the leader is paused during the flood, which leaves the other nodes with spare CPU time.</summary>
     public bool PausesLeader { get; private init; }
 
@@ -31,11 +36,15 @@ internal sealed record Row(string Name, Workload Workload, Action<Trial> Run, bo
             new("sqs", Workload.SqsMessages, Floods((2, 25))),
             new("large", Workload.LargeJobs(250_000), FloodAboveHalf(minPercent: 40)),
             new("large-failover", Workload.LargeJobs(250_000), FloodAboveHalf(minPercent: 40)) { PausesLeader = true },
+            new("many-cores", Workload.Jobs(1), FloodAboveHalf(minPercent: 30)) { VisibleCores = 64 },
+            new("many-cores-large", Workload.LargeJobs(250_000), FloodAboveHalf(minPercent: 30)) { VisibleCores = 64 },
+            new("no-schedstat", Workload.Jobs(1), FloodAboveHalf(minPercent: 30)) { HidesSchedstat = true },
+            new("no-schedstat-large", Workload.LargeJobs(250_000), FloodAboveHalf(minPercent: 30)) { HidesSchedstat = true },
             new("messages", Workload.Messages, FloodAboveHalf(minPercent: 25)) { Cores = Fewer },
             new("completions", Workload.Completions, FloodAboveHalf(minPercent: 25)) { Cores = Fewer },
             new("empty-leases", Workload.EmptyLeases, FloodAboveHalf(minPercent: 25)) { Cores = Fewer },
             new("slow-syncs", Workload.Jobs(2), SlowSyncs.Run) { HasSlowDisks = true },
-            new("slow-syncs-https", Workload.Jobs(2), SlowSyncs.Run, UsesTls: true) { HasSlowDisks = true },
+            new("slow-syncs-https", Workload.Jobs(2), SlowSyncs.Run, UsesTls: true) { HasSlowDisks = true, VisibleCores = 64 },
             new("healthy", Workload.Jobs(1), HealthyCluster.RunBursts),
             new("healthy-https", Workload.Jobs(1), HealthyCluster.RunBursts, UsesTls: true),
             new("idle-workers", Workload.Jobs(1), HealthyCluster.RunIdleWorkers),

@@ -14,8 +14,8 @@ internal sealed class ThrottledNode(
 {
     private const int PeriodMicroseconds = 25_000;
 
-    /// <summary>Whether <see cref="DelaySyncs"/> has an effect. Must be set before the node starts.</summary>
-    public bool HasSlowDisk { get; init; }
+    /// <summary>Determines what the node sees of the machine, and whether <see cref="DelaySyncs"/> has an effect.</summary>
+    public required Row Row { get; init; }
 
     private string ControlFile => $"{DataDirectory}.slowdisk";
 
@@ -57,9 +57,11 @@ internal sealed class ThrottledNode(
         [
             "sh",
             "-ec",
-            "echo $$ >\"$0/cgroup.procs\"; DOTNET_PROCESSOR_COUNT=2 exec \"$@\"",
+            "echo $$ >\"$0/cgroup.procs\"; exec env \"$@\"",
             group,
-            .. HasSlowDisk ? (string[])["env", $"LD_PRELOAD={scratch}/slowdisk.so", $"SLOWDISK_CONTROL={ControlFile}"] : [],
+            $"DOTNET_PROCESSOR_COUNT={Row.VisibleCores}",
+            .. Row.HasSlowDisks ? (string[])[$"LD_PRELOAD={scratch}/slowdisk.so", $"SLOWDISK_CONTROL={ControlFile}"] : [],
+            .. Row.HidesSchedstat ? (string[])[$"LD_PRELOAD={scratch}/noschedstat.so"] : [],
             .. base.Command(),
             .. Endpoints.Scheme == "https" ? tls : [],
         ];

@@ -34,7 +34,7 @@ internal sealed class Trial : IDisposable
         [
             .. ids.Select(id => new ThrottledNode(scratch, folder, $"{groupPrefix}-{id}", id, endpoints, settings)
             {
-                HasSlowDisk = row.HasSlowDisks,
+                Row = row,
             }),
         ];
         var trust = new X509ChainPolicy

@@ -2,10 +2,11 @@
 # Gives three real nodes a small CPU quota, and stalls or floods them while callers keep arriving. Checks that the cluster keeps
 # working and recovers, that no confirmed job is lost, and that no rejected job exists.
 #
-#   jepsen-style-tests/faults/overload/run.sh [--runs N] [--curve] [--except] [ROW…]
+#   jepsen-style-tests/faults/overload/run.sh [--runs N] [--cores N] [--curve] [--except] [ROW…]
 #
 # ../../README.md lists the rows. Each target applies to the median of N runs, and needs an otherwise idle machine. --curve also
-# measures half the capacity, and the capacity itself. --except runs the rows that are not named.
+# measures half the capacity, and the capacity itself. --except runs the rows that are not named. --cores sets the number
+# of cores that the nodes see in every row.
 #
 # Needs root, the CPU controller of cgroup v1 or v2, gcc, iproute2, openssl, node, npm and python3-aiohttp. Ends with
 # "N passed, N failed".
@@ -31,8 +32,9 @@ for project in "$suite" "$clients/dotnet"; do
 done
 tests/scripts/typescript-client.sh "$scratch/typescript" >"$log" 2>&1 || abort "the TypeScript client builds" "$log"
 cp "$clients"/typescript/*.mjs "$scratch/typescript"
-gcc -shared -fPIC -O2 -o "$scratch/slowdisk.so" "$suite/../gray/slowdisk.c" -ldl >"$log" 2>&1 ||
-  abort "slowdisk.c compiles" "$log"
+for shim in ../gray/slowdisk noschedstat; do
+  gcc -shared -fPIC -O2 -o "$scratch/${shim##*/}.so" "$suite/$shim.c" -ldl >"$log" 2>&1 || abort "$shim.c compiles" "$log"
+done
 publish "$scratch/bin"
 
 # A system's policy may select a key exchange that costs three times as much as the default.

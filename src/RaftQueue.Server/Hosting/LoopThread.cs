@@ -37,6 +37,8 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
     private long _nextTurnAt = ILoopBody.Never;
     private volatile bool _stopping;
 
+    public bool IsBusy => Volatile.Read(ref State) != Sleeping;
+
     private ref int State => ref _words[WordsPerCacheLine];
 
     public void Start()

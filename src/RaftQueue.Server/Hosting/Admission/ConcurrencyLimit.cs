@@ -114,8 +114,13 @@ internal sealed class ConcurrencyLimit(ILoadSignals signals, long createdAtMs, b
         Throughput += (((double)_interval.CompletedCost / elapsedMs) - Throughput) / 4;
 
         // Requests that wait for a leader are slow at any load, but a lack of CPU time may be why there is no leader.
-        bool isSlow = delayMs > Math.Max(SlowMs, TargetMs) && (signals.IsReady || isShortOfCpu);
-        _slowSinceMs = isSlow || IsLimited ? _slowSinceMs ?? nowMs : null;
+        // Losing the leader does not end a period of slow requests either.
+        bool isLate = delayMs > Math.Max(SlowMs, TargetMs);
+        bool isSlow = isLate && (signals.IsReady || isShortOfCpu);
+        if (isSlow || IsLimited)
+            _slowSinceMs ??= nowMs;
+        else if (!isLate)
+            _slowSinceMs = null;
         if (isSlow && IsResponsible && MayLimit(nowMs))
             _contendedAtMs = nowMs;
         else if (!IsLimited)

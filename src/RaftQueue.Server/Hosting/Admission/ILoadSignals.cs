@@ -17,7 +17,7 @@ internal interface ILoadSignals
 
     bool IsReady { get; }
 
-    /// <inheritdoc cref="CpuDemand.IsShort"/>
+    /// <inheritdoc cref="CpuShortage.IsShort"/>
     bool IsShortOfCpu { get; }
 
     /// <summary>Adds to the work that all routes were offered since the node started, and returns the sum.</summary>

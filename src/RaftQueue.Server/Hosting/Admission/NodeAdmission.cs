@@ -17,7 +17,7 @@ internal sealed class NodeAdmission(Node node, IClock clock, ILogger logger) : I
     private const long ReportedMs = 60_000;
 
     private readonly ConcurrentDictionary<string, AdmissionQueue> _queues = new(StringComparer.OrdinalIgnoreCase);
-    private readonly CpuDemand _cpu = new(Environment.ProcessorCount);
+    private readonly CpuShortage _cpu = new(() => ThreadPool.PendingWorkItemCount > 0 || node.IsBusy);
     private long _requestCount;
     private long _offeredCost;
     private long _shedCount;
@@ -39,7 +39,7 @@ internal sealed class NodeAdmission(Node node, IClock clock, ILogger logger) : I
 
     public bool IsReady => node.IsReady;
 
-    public bool IsShortOfCpu => _cpu.IsShort(NowMs);
+    public bool IsShortOfCpu => _cpu.IsShort();
 
     public long ShedCount => Volatile.Read(ref _shedCount);
 

@@ -11,15 +11,14 @@ namespace RaftQueue.Server.Hosting;
 internal sealed class PlainGate(ServerContext server, FloodBacklog flood, bool isHttp) : ConnectionGate(server.Admission, flood)
 {
     private const int MaxPassed = 64;
+    private const int MaxHeld = 256;
     private const long MaxIdleMs = 10_000;
-
-    private static readonly int MaxHeld = 128 * Environment.ProcessorCount;
 
     private readonly byte[] _buffer = new byte[64 * 1024];
     private readonly Queue<Socket> _passed = [];
     private readonly Dictionary<Socket, (long IdleSinceMs, int UnreadBytes)> _held = [];
 
-    public override int ConnectionsPerTurn => 8 * Environment.ProcessorCount;
+    public override int ConnectionsPerTurn => 16;
 
     public override bool IsEmpty => _passed.Count + _held.Count == 0;
 

@@ -16,7 +16,7 @@ internal sealed class TlsGate(NodeAdmission admission, FloodBacklog flood) : Con
     private long? _startedAtMs;
     private long _pausedUntilMs;
 
-    public override int ConnectionsPerTurn => Math.Max(1, Environment.ProcessorCount / 2);
+    public override int ConnectionsPerTurn => 1;
 
     public override bool IsEmpty => _waiting.Count == 0 && _startedAtMs is null;
 

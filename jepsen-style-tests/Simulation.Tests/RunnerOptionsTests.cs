@@ -14,7 +14,7 @@ public sealed class RunnerOptionsTests
     [InlineData("--property 0", "--property must be a positive integer, not '0'")]
     [InlineData("--property 5 --replay -1", "--replay must be a number below 2^63, not '-1'")]
     [InlineData("--property 5 --replay 9223372036854775808", "--replay must be a number below 2^63")]
-    [InlineData("--seeds 5 --replay 1", "--replay requires --property, --slow, --messages or --waiting")]
+    [InlineData("--seeds 5 --replay 1", "--replay requires --property, --slow, --messages, --old-machines or --waiting")]
     [InlineData("--property 5 --seed 1", "at a time")]
     [InlineData("--fixed 0", "--fixed must be a positive integer")]
     [InlineData("--seeds 5 --workers 0", "--workers must be an integer from 1 to 256")]

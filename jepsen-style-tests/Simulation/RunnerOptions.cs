@@ -16,6 +16,8 @@ internal sealed class RunnerOptions(ParseResult result)
           --slow N [--replay R]       require progress in N clusters whose disk and link latencies FsCheck generates; can be
                                       combined with the modes above
           --messages N [--replay R]   send messages to jobs in N clusters while workers and leaders are killed
+          --old-machines N [--replay R]
+                                      start machines of another cluster beside N clusters, as every tenth seed also does
           --waiting N [--replay R]    check bounded waiting in 2N clusters whose limits, jobs and workers FsCheck generates; can
                                       be combined with the modes above
           --seed SEED [--verbose] [--schedule FILE]
@@ -52,6 +54,9 @@ internal sealed class RunnerOptions(ParseResult result)
 
     /// <summary>The number of seeds of <see cref="MessageRun"/> to check.</summary>
     public ulong? Messages { get; } = Integer(result.GetValue<string>("--messages"));
+
+    /// <summary>The number of seeds of <see cref="OldMachinesRun"/> to check.</summary>
+    public ulong? OldMachines { get; } = Integer(result.GetValue<string>("--old-machines"));
 
     /// <summary>The number of cases of <see cref="WaitingProperty"/> to check.</summary>
     public ulong? Waiting { get; } = Integer(result.GetValue<string>("--waiting"));
@@ -94,6 +99,7 @@ internal sealed class RunnerOptions(ParseResult result)
             Checked("--fixed", text => Integer(text) > 0, Positive),
             Checked("--property", text => Integer(text) > 0, Positive),
             Checked("--messages", text => Integer(text) > 0, Positive),
+            Checked("--old-machines", text => Integer(text) > 0, Positive),
             Checked("--waiting", text => Integer(text) > 0, Positive),
             Checked("--slow", text => Integer(text) > 0, Positive),
             Checked("--first", text => Integer(text) is not null, AnySeed),
@@ -143,8 +149,9 @@ internal sealed class RunnerOptions(ParseResult result)
     {
         if (unmatched.FirstOrDefault(token => MutantNames is null || token.StartsWith('-')) is { } unknown)
             return $"'{unknown}' is not an option";
+        ulong? generated = Property ?? Slow ?? Messages ?? OldMachines ?? Waiting;
         bool many =
-            Minutes is not null || Corpus is not null || (Seeds ?? Fixed ?? Property ?? Slow ?? Messages ?? Waiting) is not null;
+            Minutes is not null || Corpus is not null || (Seeds ?? Fixed ?? generated) is not null;
         bool fromFile = Schedule is not null && Seed is null;
         int modes =
             (many ? 1 : 0)
@@ -158,12 +165,12 @@ internal sealed class RunnerOptions(ParseResult result)
             return "only one mode is allowed at a time: many seeds, one seed, a file, shrinking or mutants";
         if (First is not null && Seeds is null && Minutes is null)
             return "--first requires --seeds or --minutes";
-        if (Replay is not null && (Property ?? Slow ?? Messages ?? Waiting) is null)
-            return "--replay requires --property, --slow, --messages or --waiting";
+        if (Replay is not null && generated is null)
+            return "--replay requires --property, --slow, --messages, --old-machines or --waiting";
         if (Verbose && Seed is null && !fromFile)
             return "--verbose requires --seed or --schedule";
         bool isOnlyFixed =
-            Fixed is not null && Minutes is null && Corpus is null && (Seeds ?? Property ?? Slow ?? Messages ?? Waiting) is null;
+            Fixed is not null && Minutes is null && Corpus is null && (Seeds ?? generated) is null;
         if (SaveLogs is not null && !isOnlyFixed)
             return "--save-logs requires --fixed as the only mode";
         if (Plain && MutantNames is null)

@@ -18,6 +18,9 @@ internal sealed class SeedRunner(RunnerOptions options, IReadOnlyList<ulong> cor
     /// </summary>
     private const ulong PropertyOneIn = 5;
 
+    /// <summary>One in this many seeds also drives an <see cref="OldMachinesRun"/>.</summary>
+    private const ulong OldMachinesOneIn = 10;
+
     private readonly Lock _gate = new();
     private readonly RunTotals _totals = new();
     private readonly Queue<ulong> _corpus = new(corpus);
@@ -50,6 +53,8 @@ internal sealed class SeedRunner(RunnerOptions options, IReadOnlyList<ulong> cor
             _scenarios.Enqueue((SlowProperty.FindFailure, _nextReplay + i));
         for (ulong i = 0; i < options.Messages; i++)
             _scenarios.Enqueue((MessageRun.FindFailure, _nextReplay + i));
+        for (ulong i = 0; i < options.OldMachines; i++)
+            _scenarios.Enqueue((OldMachinesRun.FindFailure, _nextReplay + i));
         for (ulong i = 0; i < options.Waiting; i++)
         {
             _scenarios.Enqueue((WaitingProperty.FindFailure, _nextReplay + i));
@@ -107,6 +112,8 @@ internal sealed class SeedRunner(RunnerOptions options, IReadOnlyList<ulong> cor
             SeedOutcome outcome = isProperty
                 ? RunProperty.Check(seed, MaxShrinkingRuns, Report)
                 : SeedOutcome.Of(seed, () => new SeedRun(seed));
+            if (outcome.Passed && seed % OldMachinesOneIn == 0)
+                outcome = outcome with { Failure = OldMachinesRun.FindFailure(seed) };
             lock (_gate)
             {
                 _totals.Add(outcome);

@@ -14,7 +14,7 @@ namespace RaftQueue.Simulation;
 internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, LivelockGuard guard)
 {
     /// <summary>The exclusive upper bound of node ids.</summary>
-    public const int MaxNodes = 8;
+    public const int MaxNodes = 9;
 
     private const long MinLatency = 100;
     private const long LatencySpread = 900;
@@ -41,6 +41,12 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     }
 
     public NetworkConditions Conditions { get; set; } = new();
+
+    /// <summary>
+    /// Whether nodes may belong to different clusters, which otherwise fails the run. Such nodes never connect, and learn of each
+    /// other through <see cref="SimulatedPeer.DialOtherCluster"/>.
+    /// </summary>
+    public bool HasOtherClusters { get; set; }
 
     public NetworkEffectTally Effects { get; } = new();
 
@@ -457,7 +463,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     {
         if (called.Handler is null || !caller.Wants(called.Id) || called.Wants(caller.Id) || caller == called)
             return;
-        if (!IsCut(caller.Id, called.Id) && !IsCut(called.Id, caller.Id))
+        if (CanReach(caller, called))
             called.Handler.UnknownPeerDialed(ThroughCodec(caller.Handler!.OurHandshake(called.Id)));
     }
 
@@ -465,8 +471,10 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         Between(one.Id, other.Id) is null or { DeadEnd: not null }
         && one.Wants(other.Id)
         && other.Wants(one.Id)
-        && !IsCut(one.Id, other.Id)
-        && !IsCut(other.Id, one.Id);
+        && CanReach(one, other);
+
+    private bool CanReach(SimulatedPeer one, SimulatedPeer other) =>
+        !IsCut(one.Id, other.Id) && !IsCut(other.Id, one.Id) && !(HasOtherClusters && one.IsFoundedSeparatelyFrom(other));
 
     private void Connect(SimulatedPeer one, SimulatedPeer other)
     {

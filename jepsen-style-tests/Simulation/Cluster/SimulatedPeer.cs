@@ -48,6 +48,17 @@ internal sealed class SimulatedPeer(SimulatedNetwork network, NodeId id, ITransf
         network.WantedPeersChanged();
     }
 
+    public bool IsFoundedSeparatelyFrom(SimulatedPeer other) => Handshake.AreFoundedSeparately(Greet(other), other.Greet(this));
+
+    /// <summary>If the peer, which may be on another network, is in another cluster, both ends report that.</summary>
+    public void DialOtherCluster(SimulatedPeer called)
+    {
+        if (!IsFoundedSeparatelyFrom(called))
+            return;
+        called.Handler!.OtherClusterFound(Greet(called));
+        Handler!.OtherClusterFound(called.Greet(this));
+    }
+
     public void Connected(NodeId peer, Handshake theirs)
     {
         _theirs[peer] = theirs;
@@ -86,4 +97,6 @@ internal sealed class SimulatedPeer(SimulatedNetwork network, NodeId id, ITransf
         network.Leave(id);
         return ValueTask.CompletedTask;
     }
+
+    private Handshake Greet(SimulatedPeer other) => SimulatedNetwork.ThroughCodec(Handler!.OurHandshake(other.Id));
 }

@@ -43,6 +43,18 @@ internal sealed class ClusterIdentity(NodeShared node, CheckpointLoop checkpoint
     public void Connected(NodeId peer) => _others.Remove(peer);
 
     /// <summary>
+    /// Returns whether a peer is connected and is known to belong to this cluster. A connection alone does not show that, because
+    /// a node without an id matches every handshake.
+    /// </summary>
+    public static bool IsOfOwnCluster(ReplicaLoop loop, NodeId peer) =>
+        loop.IncarnationOf(peer) is { } incarnation
+        && loop.Shards[0].Raft.Membership is { } membership
+        && (
+            membership.Contains(peer, incarnation)
+            || (loop.Configuration.FoundingIdOf(peer) is { } id && membership.Voters.Any(voter => voter.FoundingId == id))
+        );
+
+    /// <summary>
     /// Returns whether this node is about to commit an id alone. It must not meet other nodes until then, because the messages of
     /// one cluster's leader can stop the nodes of another.
     /// </summary>
@@ -86,9 +98,9 @@ internal sealed class ClusterIdentity(NodeShared node, CheckpointLoop checkpoint
             .. node.Options.Members.Select(static member => member.Id),
             .. membership.Voters.Select(static voter => voter.Id),
         ];
-        _isStray =
-            2 * members.Count(_others.ContainsKey) > members.Count
-            || (IsOnlyVoter(membership) && _others.Values.Any(static other => other.ListsThisNode));
+        // An old machine proves nothing if its cluster does not expect this node, or if its successor is connected.
+        NodeId[] witnesses = [.. _others.Keys.Where(peer => _others[peer].ListsThisNode && !IsOfOwnCluster(loop, peer))];
+        _isStray = 2 * witnesses.Count(members.Contains) > members.Count || (IsOnlyVoter(membership) && witnesses.Length > 0);
     }
 
     private bool IsOnlyVoter(MembershipRecord membership) =>

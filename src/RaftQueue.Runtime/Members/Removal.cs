@@ -1,5 +1,6 @@
 using RaftQueue.Consensus;
 using RaftQueue.Primitives;
+using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime;
 
@@ -22,9 +23,19 @@ internal sealed class Removal(NodeShared node)
     /// <summary>Completes when this node is no longer a member of any shard.</summary>
     public Task Removed => _removed.Task;
 
-    /// <summary>Records the leader's notice that it has committed a membership without this node.</summary>
-    public void OnRemovalNotice(ShardReplica shard, LogIndex index) =>
-        _removedAt[shard.Shard.Value] = LogIndex.Max(_removedAt[shard.Shard.Value], index);
+    /// <summary>
+    /// Records a leader's notice that it has committed a membership without this node. The index means nothing in another
+    /// cluster's log, and a node without a membership may yet found one. Notices repeat, so a doubtful one can be dropped.
+    /// </summary>
+    public void OnRemovalNotice(ShardReplica shard, NodeId leader, LogIndex index)
+    {
+        if (ClusterIdentity.IsOfOwnCluster(shard.Loop, leader))
+            _removedAt[shard.Shard.Value] = LogIndex.Max(_removedAt[shard.Shard.Value], index);
+        if (_wasMember || _loggedWaiting)
+            return;
+        _loggedWaiting = true;
+        node.Log.Info("this node is not a member of the cluster yet; waiting to be added");
+    }
 
     public void Sweep(ReplicaLoop loop)
     {
@@ -42,16 +53,8 @@ internal sealed class Removal(NodeShared node)
                 _began.TrySetResult();
         }
 
-        if (!isRemoved)
+        if (!isRemoved || !_wasMember)
             return;
-        if (!_wasMember)
-        {
-            if (!_loggedWaiting)
-                node.Log.Info("this node is not a member of the cluster yet; waiting to be added");
-            _loggedWaiting = true;
-            return;
-        }
-
         node.Log.Warning(
             "this node was removed from the cluster and is stopping; to add it again, start it with an empty data directory"
         );
@@ -72,11 +75,13 @@ internal sealed class Removal(NodeShared node)
             return;
         foreach (NodeId peer in peers.ConnectedPeers())
         {
+            // A peer of another cluster stays connected briefly if this node had no id yet, and release 1.2 obeys every notice.
+            Handshake theirs = peers.HandshakeOf(peer)!;
+            if (theirs.FoundingId != 0 && theirs.FoundingId != shard.Loop.Identity.FoundingId)
+                continue;
             bool isRemoved =
                 membership.Find(peer) is not { } member
-                || (
-                    member.Incarnation == ClusterChangeStep.PlaceholderIncarnation && peers.HandshakeOf(peer) is { Blank: false }
-                );
+                || (member.Incarnation == ClusterChangeStep.PlaceholderIncarnation && !theirs.Blank);
             if (isRemoved)
                 NodeMessageCodec.Send(node, peer, shard.Shard, NodeMessageKind.Removed, (ulong)raft.MembershipIndex.Value);
         }

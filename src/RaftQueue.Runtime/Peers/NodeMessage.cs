@@ -115,7 +115,7 @@ internal static class NodeMessage
                 shard.Upgrades.OnPollResponse(peer, number);
                 return true;
             case (NodeMessageKind.Removed, [<= long.MaxValue and var index, ..]):
-                loop.Removal.OnRemovalNotice(shard, new LogIndex((long)index));
+                loop.Removal.OnRemovalNotice(shard, peer, new LogIndex((long)index));
                 return true;
             default:
                 return false;

@@ -1,3 +1,4 @@
+using System.Globalization;
 using RaftQueue.Consensus;
 using RaftQueue.Primitives;
 using RaftQueue.Transport;
@@ -39,6 +40,12 @@ internal sealed class ConfigurationWatch(NodeShared node)
         _reports[peer] = report;
         return true;
     }
+
+    /// <summary>Returns the founding id that a node has reported, which it may have adopted after its handshake.</summary>
+    public ulong? FoundingIdOf(NodeId id) =>
+        ulong.TryParse(ValueAt(id, FoundingIdName), NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong foundingId)
+            ? foundingId
+            : null;
 
     /// <summary>Discards what is known about a peer, because it may have restarted with other settings.</summary>
     public void Connected(NodeId peer)
@@ -87,7 +94,9 @@ internal sealed class ConfigurationWatch(NodeShared node)
     private static bool IsSame(string address, string other) =>
         string.Equals(address.TrimEnd('/'), other.TrimEnd('/'), StringComparison.OrdinalIgnoreCase);
 
-    private string? ValueAt(MemberInfo member, string name) => _reports.GetValueOrDefault(member.Id)?.GetValueOrDefault(name);
+    private string? ValueAt(MemberInfo member, string name) => ValueAt(member.Id, name);
+
+    private string? ValueAt(NodeId id, string name) => _reports.GetValueOrDefault(id)?.GetValueOrDefault(name);
 
     private void SendReport(ReplicaLoop loop, MemberInfo[] members)
     {
@@ -114,11 +123,11 @@ internal sealed class ConfigurationWatch(NodeShared node)
     /// <summary>Two nodes may have connected before both knew their clusters' ids. A new handshake compares those.</summary>
     private void ReconnectToOtherClusters(ReplicaLoop loop)
     {
-        if (!_reports[node.Self].TryGetValue(FoundingIdName, out string? own))
+        if (FoundingIdOf(node.Self) is not { } own)
             return;
         foreach (NodeId peer in loop.Peers.ConnectedPeers())
         {
-            if (_reports.GetValueOrDefault(peer)?.GetValueOrDefault(FoundingIdName) is not { } theirs || theirs == own)
+            if (FoundingIdOf(peer) is not { } theirs || theirs == own)
                 continue;
             loop.Peers.Reconnect(peer);
             loop.MembershipChanged();

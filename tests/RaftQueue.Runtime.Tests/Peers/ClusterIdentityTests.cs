@@ -128,9 +128,42 @@ public sealed class ClusterIdentityTests
         Restart(cluster, cluster[2], isWiped: false);
         ReplicaLoop replica = cluster[2].Node!.Parts.Replica;
         Handshake founder = new PeerEvents(cluster[2].Node!.Parts.Shared, replica, _ => { }).OurHandshake(default);
-        replica.Post(now => replica.Identity.OtherClusterFound(founder with { Node = cluster[1].Id }, now / 1000));
+        replica.Post(now => replica.Identity.OtherClusterFound(founder with { Node = cluster[1].Id, ListsTarget = true }, now / 1000));
         cluster.RunFor(10_000);
         Assert.Equal((true, 1), (cluster[2].Node!.IsReady, cluster[2].Node!.Status().OtherClusterNodes));
+    }
+
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData(nameof(OldMachinesCase.Restore))]
+    [InlineData(nameof(OldMachinesCase.Move))]
+    [InlineData(nameof(OldMachinesCase.MoveAndCopy))]
+    [InlineData(nameof(OldMachinesCase.WipedMember))]
+    public void OnlyAReallyStrayNodeStopsConfirmingJobs(string kind)
+    {
+        for (ulong seed = 1; seed <= 3; seed++)
+        {
+            RunVerdict verdict = OldMachinesRun.Check(seed, Enum.Parse<OldMachinesCase>(kind));
+            Assert.False(verdict.Failed, verdict.Failed ? $"seed {seed}: {verdict.Headline}\n{verdict.Describe()}" : null);
+        }
+    }
+
+    /// <summary>The sender connected while it had no id, and runs a release that notifies every connected node.</summary>
+    [Fact]
+    public void ARemovalNoticeFromAnotherClusterIsIgnored()
+    {
+        using SimulatedCluster cluster = Started(out _);
+        Node node = cluster[1].Node!;
+        var events = new PeerEvents(node.Parts.Shared, node.Parts.Replica, _ => { });
+        var other = new NodeId(4);
+        events.Connected(other, events.OurHandshake(cluster[1].Id) with { Node = other, FoundingId = 0, Blank = true });
+        using var notice = new PooledBuffer();
+        NodeMessageCodec.Write(notice, NodeMessageKind.Removed, 1UL << 40);
+        foreach (ShardId shard in node.Shards)
+            events.Received(other, FrameKind.Forward, shard, notice.WrittenSpan.ToArray());
+        events.EndOfBatch();
+        cluster.RunFor(1_000);
+        Assert.False(node.Removed.IsCompleted);
     }
 
     /// <summary>A leader of release 1.1 has no id, so its connection is accepted.</summary>

@@ -62,7 +62,11 @@ internal sealed record NodeParts(
             apply.Add(applies[i]);
             RaftNode raft = NewRaft(shared, shard, opening.Start, environment.Random);
             if (opening.Bootstrap is { } membership)
+            {
                 raft.Bootstrap(membership, shared.Clock.MonotonicMicroseconds / 1000);
+                replica.Peers.RestoreMaxClusterVersions(membership.Voters, opening.BootstrapVersions);
+            }
+
             replicas[i] = new ShardReplica(shared, replica, raft, applies[i], shard, opening.LastStampMs)
             {
                 Files = directory.Files,

@@ -29,6 +29,34 @@ public sealed class UpgradeTests : IDisposable
         AwaitVersion(expected);
     }
 
+    /// <summary>The members have agreed to found the cluster, but lose their power before any of them leads.</summary>
+    [Theory]
+    [InlineData(1, New)]
+    [InlineData(3, New)]
+    [InlineData(3, Old, 3)]
+    public void AMemberThatIsDownAtTheFirstElectionDoesNotLowerTheVersion(int shards, byte expected, params int[] previousRelease)
+    {
+        _previousRelease.IntersectWith(previousRelease);
+        Launch(shards);
+        _cluster.Nodes.ForEach(from => _cluster.Nodes.ForEach(to => LoseVotes(from, to)));
+        _cluster.RunUntil(
+            () => Running.All(node => node.Parts.Replica.Shards.All(shard => shard.Raft.Membership is not null)),
+            "all members know the first membership"
+        );
+        Assert.All(Running, node => Assert.All(node.Parts.Replica.Shards, shard => Assert.Equal(0, shard.Raft.LastIndex.Value)));
+        _cluster.Nodes.ForEach(node => _cluster.Crash(node, CrashMode.PowerLoss, new SplitMix64(1)));
+        _cluster.Network.Heal();
+        _cluster.Start(_cluster[1]);
+        _cluster.Start(_cluster[2]);
+        AwaitReady();
+        Assert.All(Running, node => Assert.Equal(expected, node.Status().ClusterVersion));
+        _cluster.Start(_cluster[3]);
+        AwaitVersion(expected);
+
+        void LoseVotes(SimulatedNode from, SimulatedNode to) =>
+            _cluster.Network.Path(from.Id, to.Id).LosesKind = Consensus.MessageKind.PreVote;
+    }
+
     [Fact]
     public void TheVersionRisesOnlyOnRequestAndOnlyWhenEveryMemberSupportsIt()
     {

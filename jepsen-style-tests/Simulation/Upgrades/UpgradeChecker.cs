@@ -17,8 +17,6 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
     // Indexed by node id: the latest time at which the node ran the new release, and the release of its latest process.
     private readonly long[] _ranNewAt = [.. Enumerable.Repeat(-1L, SimulatedNetwork.MaxNodes)];
     private readonly byte[] _releases = new byte[SimulatedNetwork.MaxNodes];
-    private readonly Node?[] _processes = new Node?[SimulatedNetwork.MaxNodes];
-    private bool _hasRestarted;
 
     private readonly List<Proposal> _proposals = [];
     private readonly List<LogEntry> _versionEntries = [];
@@ -41,8 +39,6 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
         {
             if (node.Node is not { } process)
                 continue;
-            _hasRestarted |= _processes[node.Id.Value] is { } earlier && earlier != process;
-            _processes[node.Id.Value] = process;
             byte release = Releases.Of(process);
             if (release < _releases[node.Id.Value])
                 Rollbacks++;
@@ -55,12 +51,10 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
     /// <summary>Called when an entry is first seen in any node's log.</summary>
     public void OnNewEntry(LogEntry entry)
     {
-        // A leader that has restarted since the founding does not know the releases of the members that are down.
         Require.That(
             entry.Header.ClusterVersion == ClusterVersions.None
-                || entry.Header.ClusterVersion >= Releases.Previous
-                || _hasRestarted,
-            $"P18: shard {entry.Header.Shard} starts at version {entry.Header.ClusterVersion}, although no node has restarted"
+                || entry.Header.ClusterVersion >= Releases.Previous,
+            $"P18: shard {entry.Header.Shard} starts at version {entry.Header.ClusterVersion}, although every release supports a newer one"
         );
         if (entry.Header.ClusterVersion != ClusterVersions.None)
             _versionEntries.Add(entry);

@@ -14,6 +14,8 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointFiles files, INodeLog nodeLog)
 {
+    private byte[] _bootstrapVersions = [];
+
     private bool _hasDiverged; // the stored state has diverged, as opposed to being corrupt
 
     public ShardId Shard => shard;
@@ -28,6 +30,9 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     /// The cluster's initial membership, or null once this node has stored the first log entry, which records that membership.
     /// </summary>
     public MembershipRecord? Bootstrap { get; private set; }
+
+    /// <summary>The newest cluster version that each voter of <see cref="Bootstrap"/> supported when it responded.</summary>
+    public IReadOnlyList<byte> BootstrapVersions => _bootstrapVersions;
 
     /// <summary>
     /// Normally zero. If the shard's checkpoints are unusable, its state starts empty and this is the last index of its log. The
@@ -125,7 +130,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
             && recovered.VoteFloor is null
             && !files.NeedsRepair(shard);
         if (IsBlank)
-            Bootstrap = BootstrapFile.Read(files, shard);
+            Bootstrap = BootstrapFile.Read(files, shard, out _bootstrapVersions);
         if (IsBlank && info is not null)
             RestoredRoot = files[shard].RootHash;
         Start = new RaftStart

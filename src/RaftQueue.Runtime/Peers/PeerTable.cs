@@ -27,8 +27,18 @@ internal sealed class PeerTable(NodeShared node)
             return _connected.GetValueOrDefault(peer);
     }
 
-    /// <summary>Returns the newest cluster version in a peer's last handshake, or null if it has never connected.</summary>
-    public byte? LastMaxClusterVersionOf(NodeId peer) => _maxClusterVersions.TryGetValue(peer, out byte max) ? max : null;
+    /// <summary>
+    /// Returns the newest cluster version in a node's last handshake. For this node, and for one of which nothing is known, it is
+    /// the newest that this node supports.
+    /// </summary>
+    public byte LastMaxClusterVersionOf(NodeId id) => _maxClusterVersions.GetValueOrDefault(id, node.Options.MaxClusterVersion);
+
+    /// <summary>Restores the versions of a <see cref="BootstrapFile"/>. Called before the loop starts.</summary>
+    public void RestoreMaxClusterVersions(IEnumerable<MemberInfo> voters, IEnumerable<byte> versions)
+    {
+        foreach ((MemberInfo voter, byte version) in voters.Zip(versions).Where(each => each.First.Id != node.Self))
+            _maxClusterVersions[voter.Id] = version;
+    }
 
     public void Connected(NodeId peer, Handshake theirs)
     {

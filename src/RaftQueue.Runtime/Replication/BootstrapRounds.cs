@@ -189,7 +189,8 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
         {
             // The membership must be durable before any vote. Otherwise a crash before the first entry could leave nodes with
             // different initial memberships.
-            BootstrapFile.Write(files, shard.Shard, membership);
+            byte[] versions = [.. membership.Voters.Select(voter => loop.Peers.LastMaxClusterVersionOf(voter.Id))];
+            BootstrapFile.Write(files, shard.Shard, membership, versions);
         }
         catch (DiskException exception) when (exception.IsDiskFull)
         {

@@ -19,15 +19,11 @@ internal sealed class UpgradeDuty(ShardReplica replica, NodeShared node)
     private ulong _lastShorterPollNumber = node.FirstNumber;
 
     /// <summary>
-    /// The version for the first entry of a new cluster: the newest that all members support. A member that has not connected
-    /// since this node started may run the previous release.
+    /// The version for the first entry of a new cluster: the newest that all members support. A member that is down counts
+    /// with the release that it last ran, which is known because every member responded to the bootstrap.
     /// </summary>
     public byte InitialVersion =>
-        replica.Raft.Membership!.Voters.Min(voter =>
-            voter.Id == node.Self
-                ? node.Options.MaxClusterVersion
-                : replica.Loop.Peers.LastMaxClusterVersionOf(voter.Id) ?? ClusterVersions.Oldest
-        );
+        replica.Raft.Membership!.Voters.Min(voter => replica.Loop.Peers.LastMaxClusterVersionOf(voter.Id));
 
     /// <summary>
     /// Proposes the version that another shard has, or that all members have confirmed. Called in every iteration while this

@@ -29,16 +29,26 @@ public sealed class NewerFilesTests : IDisposable
     public void TheBootstrapFileCanGainFields()
     {
         var membership = new MembershipRecord([new MemberInfo(new NodeId(1), new Incarnation(9), "p", "h")]);
-        BootstrapFile.Write(Files, default, membership);
+        BootstrapFile.Write(Files, default, membership, [4]);
         WriteWithChecksum("bootstrap", [.. _node.Disk.ReadAll($"{Directory}/bootstrap")[4..], 1, 2, 3]);
-        Assert.Equal(membership, BootstrapFile.Read(Files, default));
+        Assert.Equal(membership, BootstrapFile.Read(Files, default, out byte[] versions));
+        Assert.Equal(4, versions[0]);
+    }
+
+    [Fact]
+    public void TheBootstrapFileMayLackTheVersions()
+    {
+        var membership = new MembershipRecord([new MemberInfo(new NodeId(1), new Incarnation(9), "p", "h")]);
+        WriteWithChecksum("bootstrap", [.. BitConverter.GetBytes(membership.Encode().Length), .. membership.Encode()]);
+        Assert.Equal(membership, BootstrapFile.Read(Files, default, out byte[] versions));
+        Assert.Empty(versions);
     }
 
     [Fact]
     public void AnIntactBootstrapFileOfANewerFormatIsNotTreatedAsMissing()
     {
         WriteWithChecksum("bootstrap", [1, 0, 0, 0, 2]);
-        Assert.Throws<UnsupportedFormatException>(() => BootstrapFile.Read(Files, default));
+        Assert.Throws<UnsupportedFormatException>(() => BootstrapFile.Read(Files, default, out _));
     }
 
     [Fact]

@@ -8,7 +8,8 @@ namespace RaftQueue.Harness;
 /// </summary>
 internal static class Evidence
 {
-    public static IReadOnlyList<(string What, int Count)> Of(History history)
+    /// <param name="hasLog">False if the replay of the log is turned off, which omits the checks that need it.</param>
+    public static IReadOnlyList<(string What, int Count)> Of(History history, bool hasLog)
     {
         var record = new RunRecord(history);
         IReadOnlyList<Operation> calls = history.Operations;
@@ -21,6 +22,11 @@ internal static class Evidence
             .Where(call => call is { Kind: OperationKind.Read, Found: not null })
             .GroupBy(read => read.Job!.Value)
             .ToList();
+        (string, int)[] fromLog =
+        [
+            ("P6 reads compared with the log", reads.Sum(job => job.Count(read => read.Response is not null))),
+            ("P10 calls with an unknown outcome found in the log", calls.Count(call => call.FoundInLog)),
+        ];
         return
         [
             ("P1 accepted jobs", created.Count),
@@ -39,7 +45,6 @@ internal static class Evidence
                     pair.Requested.DelayMs > 0 && record.GrantsByJob[pair.Requested.Job!.Value with { Slot = 0 }].Any()
                 )
             ),
-            ("P6 reads compared with the log", reads.Sum(job => job.Count(read => read.Response is not null))),
             (
                 "P6 listings with several pages",
                 calls.Count(call => call is { Kind: OperationKind.ListQueues, End: OperationEnd.Applied, FirstPage: > 0 })
@@ -49,7 +54,7 @@ internal static class Evidence
                 reads.Count(job => job.Select(read => read.Found!.Version).Distinct().Count() > 1)
             ),
             ("P9 replays", calls.Count(call => call.Replayed)),
-            ("P10 calls with an unknown outcome found in the log", calls.Count(call => call.FoundInLog)),
+            .. hasLog ? fromLog : [],
         ];
     }
 }

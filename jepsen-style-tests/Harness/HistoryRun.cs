@@ -20,6 +20,7 @@ internal sealed class HistoryRun : IDisposable
     private readonly string _directory;
     private readonly string _name;
     private readonly int _seed;
+    private readonly LogArchive? _archive;
     private readonly ClusterWatcher _watcher;
     private readonly List<HistoryClient> _clients;
     private readonly List<FlowClient> _flowClients = [];
@@ -31,6 +32,9 @@ internal sealed class HistoryRun : IDisposable
     /// <param name="name">The prefix of every line that this run prints.</param>
     /// <param name="seed">The seed for the clients' random choices.</param>
     /// <param name="nodesOf">For each client, the nodes that it calls. In addition, each node gets a read-only client.</param>
+    /// <param name="archive">
+    /// The entries that the nodes have discarded. Null turns off the comparison of the logs and their replay on the model.
+    /// </param>
     /// <param name="flowClients">The number of clients that use groups, dependencies, follow-up jobs and waits.</param>
     public HistoryRun(
         Cluster cluster,
@@ -39,10 +43,11 @@ internal sealed class HistoryRun : IDisposable
         string name,
         int seed,
         IEnumerable<IReadOnlyList<ClusterNode>> nodesOf,
+        LogArchive? archive,
         int flowClients = 0
     )
     {
-        (_cluster, _verdict, _directory, _name, _seed) = (cluster, verdict, directory, name, seed);
+        (_cluster, _verdict, _directory, _name, _seed, _archive) = (cluster, verdict, directory, name, seed, archive);
         MachineStalls.Start();
         _watcher = new ClusterWatcher(cluster.All);
         var random = new Random(seed);
@@ -54,9 +59,6 @@ internal sealed class HistoryRun : IDisposable
     }
 
     public SharedHistory Calls { get; } = new();
-
-    /// <summary>Whether the log is replayed on the reference model, which is too slow for millions of jobs.</summary>
-    public bool ReplaysLog { get; set; } = true;
 
     /// <summary>The queues whose jobs <see cref="End"/> finishes. A suite adds those of its own recorded calls.</summary>
     public List<string> DrainedQueues { get; } = [.. HistoryClient.Queues];
@@ -174,26 +176,24 @@ internal sealed class HistoryRun : IDisposable
         return [];
     }
 
+    /// <summary>Returns no logs if the replay is turned off, or if the nodes did not converge, which is a finding.</summary>
     private List<ShardLogs> ReadLogs(IReadOnlyList<(long Last, ulong Hash)> shards)
     {
-        if (!ReplaysLog || shards.Count == 0)
+        if (_archive is null || shards.Count == 0)
             return [];
-        var stored = _cluster.All.ToDictionary(node => node.Id, node => LogFiles.Read(node.DataDirectory, shards.Count));
+        _archive.ReadAll();
+        var stored = _cluster.All.ToDictionary(node => node.Id, node => LogFiles.Read(node.DataDirectory, shards.Count, _archive));
         var logs = new List<ShardLogs>();
         foreach ((int shard, (long last, ulong hash)) in shards.Index())
         {
             var byNode = new Dictionary<int, IReadOnlyList<LogEntry>>();
             foreach (int node in stored.Keys)
             {
-                // Skip a node whose log no longer starts at index 1, because a checkpoint has replaced its beginning.
-                if (stored[node][shard] is not { } log)
-                    continue;
+                List<LogEntry> log = stored[node][shard];
                 _verdict.Check($"{_name}: node {node} has every entry of shard {shard} up to {last}", log.Count >= last);
                 byNode.Add(node, [.. log.TakeWhile(entry => entry.Index.Value <= last)]);
             }
 
-            if (byNode.Count == 0)
-                return [];
             logs.Add(new ShardLogs(byNode, hash));
         }
 
@@ -211,13 +211,13 @@ internal sealed class HistoryRun : IDisposable
         using (var into = new StreamWriter(file))
             HistoryFile.Write(into, history.Operations);
         List<ShardLogs> logs = ReadLogs(shards);
-        if (logs.Count == 0)
-            Console.WriteLine($"{_name}: the log is incomplete or too large to replay, so responses are checked without it");
+        if (_archive is null)
+            Console.WriteLine($"{_name}: the comparison and the replay of the logs are turned off");
         PrintSummary(history.Operations, finalJobs, shards.Sum(shard => shard.Last));
         IReadOnlyList<(string Property, string? Finding)> findings =
         [
             ("P10", shards.Count == 0 ? "P10: the nodes did not converge to the same state" : null),
-            ("P10", _watcher.Finding),
+            ("P10", _watcher.Finding ?? _archive?.Finding),
             .. Flows is null ? [] : HistoryVerifier.VerifyFlows(Flows),
             .. HistoryVerifier.Verify(history, finalJobs, healedNs, logs),
         ];

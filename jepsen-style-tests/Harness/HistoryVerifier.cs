@@ -17,7 +17,7 @@ internal static class HistoryVerifier
     /// <summary>Returns each checker's finding, which is null if its property holds.</summary>
     /// <param name="finalJobs">For each node, every job that any call named, as read after the drain.</param>
     /// <param name="healedNs">The time at which the last fault ended.</param>
-    /// <param name="shards">The logs of each shard. They are replayed only if every shard has one.</param>
+    /// <param name="shards">The logs of each shard, or none to check the history without them.</param>
     public static IReadOnlyList<(string Property, string? Finding)> Verify(
         History history,
         IReadOnlyDictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> finalJobs,
@@ -27,7 +27,7 @@ internal static class HistoryVerifier
     {
         var found = new List<(string, string?)>();
         GroundTruth? truth = null;
-        if (shards.Count > 0 && shards.All(shard => shard.ByNode.Count > 0))
+        if (shards.Count > 0)
         {
             List<ReadOnlyMemory<byte>[]> logs =
             [

@@ -9,18 +9,23 @@ internal static class LogFiles
 {
     private const long Batch = 16 * 1024 * 1024;
 
-    /// <summary>Returns all entries of each shard, or null for a shard whose log no longer starts at index 1.</summary>
-    public static List<LogEntry>?[] Read(string dataDirectory, int shards)
+    /// <summary>Returns all entries of each shard. Those that a checkpoint has replaced come from the archive.</summary>
+    public static List<LogEntry>[] Read(string dataDirectory, int shards, LogArchive archive)
     {
         using var wal = WriteAheadLog.Open(SystemDisk.Create(), new NoClock(), dataDirectory, new WalOptions { Shards = shards });
-        return [.. Enumerable.Range(0, shards).Select(shard => Read(wal.Log(new ShardId((ushort)shard)), dataDirectory))];
+        return
+        [
+            .. Enumerable
+                .Range(0, shards)
+                .Select(shard => new ShardId((ushort)shard))
+                .Select(shard => Read(wal.Log(shard), shard, dataDirectory, archive)),
+        ];
     }
 
-    private static List<LogEntry>? Read(IStoredLog log, string dataDirectory)
+    private static List<LogEntry> Read(IStoredLog log, ShardId shard, string dataDirectory, LogArchive archive)
     {
-        if (log.FirstIndex.Value != 1)
-            return null;
-        var entries = new List<LogEntry>();
+        LogIndex replaced = log.FirstIndex.Previous;
+        List<LogEntry> entries = archive.LogThrough(shard, replaced, log.TermAt(replaced)!.Value);
         for (LogIndex next = log.FirstIndex; next <= log.LastIndex; next = entries[^1].Index.Next)
         {
             if (log.Read(next, log.LastIndex, Batch, entries) == 0)

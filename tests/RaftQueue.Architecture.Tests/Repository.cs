@@ -16,7 +16,6 @@ internal static class Repository
         [
             .. directories
                 .Select(directory => Path.Combine(Root, directory))
-                .Where(Directory.Exists)
                 .SelectMany(directory => Directory.EnumerateFiles(directory, "*.cs", SearchOption.AllDirectories))
                 .Where(file => !IsBuildOutput(file))
                 .Order(StringComparer.Ordinal),

@@ -47,6 +47,11 @@ abort() { # abort CHECK-NAME [LOG-FILE]: counts a failed check and ends the suit
   finish
 }
 
+# Test runners succeed although they have skipped tests. This knows the summaries of unittest, pytest and Node.js.
+skips_nothing() { # skips_nothing OUTPUT-FILE
+  [ -s "$1" ] && ! grep -E '^(OK|FAILED) .*skipped=|^\S+ (skipped|todo) [1-9][0-9]*$|\b[0-9]+ skipped.* in [0-9.]+s' "$1"
+}
+
 await() { # await SECONDS COMMAND…: retries the command until it succeeds or the timeout expires
   local end=$((SECONDS + $1))
   shift

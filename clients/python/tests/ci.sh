@@ -10,9 +10,9 @@ env -C clients/python timeout --foreground 1800 "${PYTHON:-/usr/bin/python3}" -m
   tee "$scratch/output"
 status=$?
 total="$(sed -nE 's/^Ran ([0-9]+) tests? in .*/\1/p' "$scratch/output")"
-skipped="$(sed -nE 's/^(OK|FAILED) .*skipped=([0-9]+).*/\2/p' "$scratch/output")"
 # A test is listed once for each of its subtests that failed.
 failed="$(awk '/^(FAIL|ERROR): / && !seen[$3]++ { count++ } END { print count + 0 }' "$scratch/output")"
-passed=$((total > skipped + failed ? total - skipped - failed : 0))
+passed=$((total > failed ? total - failed : 0))
 [ "$status" -eq 0 ] || [ "$failed" -gt 0 ] || abort "the tests run to the end"
+skips_nothing "$scratch/output" || abort "no test is skipped"
 finish

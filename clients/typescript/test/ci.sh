@@ -13,4 +13,5 @@ status=$?
 passed="$(count pass)"
 failed=$(($(count fail) + $(count cancelled)))
 [ "$status" -eq 0 ] || [ "$failed" -gt 0 ] || abort "the tests run to the end"
+skips_nothing "$scratch/output" || abort "no test is skipped"
 finish

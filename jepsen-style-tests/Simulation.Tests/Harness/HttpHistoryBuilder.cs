@@ -108,11 +108,10 @@ internal sealed class HttpHistoryBuilder
         var file = new StringWriter();
         HistoryFile.Write(file, _calls);
         History history = HistoryFile.Read(new StringReader(file.ToString()));
-        logs ??= new Dictionary<int, IReadOnlyList<LogEntry>>();
         return
         [
             .. HistoryVerifier
-                .Verify(history, _final, null, new ShardLogs(logs))
+                .Verify(history, _final, null, logs is null ? [] : [new ShardLogs(logs)])
                 .Where(result => result.Finding is not null)
                 .Select(result => result.Property),
         ];

@@ -14,12 +14,14 @@ on_failure() { grep -E '^(FAILED|logs|to replay)' "$scratch/run" || tail -20 "$s
 # The soak runs this script beside the failover mutants.
 two_runs_pass() {
   local first small=(jepsen-style-tests/faults/failover/run.sh --workload "2 reminders" --schedule none --shrink 0)
-  "${small[@]}" --report "$scratch/first.html" >"$scratch/run" 2>&1 &
+  # Concurrent builds would conflict, so a single run builds the programs first.
+  [ -n "${RAFTQUEUE_BUILT:-}" ] || passes "${small[@]:1}" || return
+  RAFTQUEUE_BUILT=true "${small[@]}" --report "$scratch/first.html" >"$scratch/run" 2>&1 &
   first=$!
-  "${small[@]}" --report "$scratch/second.html" >>"$scratch/run" 2>&1 && wait "$first"
+  RAFTQUEUE_BUILT=true "${small[@]}" --report "$scratch/second.html" >>"$scratch/run" 2>&1 && wait "$first"
 }
 
-[ -z "${RAFTQUEUE_BUILT:-}" ] || check "two runs at the same time use different ports" two_runs_pass
+check "two runs at the same time use different ports" two_runs_pass
 for ((run = 0; run < ${1:-30}; run++)); do
   options=(--language "${languages[run % 3]}" --nodes $((run % 2 ? 5 : 3)) --shards $((run % 4 < 2 ? 1 : 4)) --seed $((SRANDOM >> 1)))
   check "${options[*]}" passes "${options[@]}" "${@:2}"

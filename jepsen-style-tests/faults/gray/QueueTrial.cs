@@ -9,6 +9,7 @@ internal sealed class QueueTrial(Network network, RowResult result, bool withTls
     private const int MaxFaultSeconds = 40;
 
     private readonly Verdict _verdict = new();
+    private LogArchive? _archive;
 
     public override Cluster Cluster { get; } =
         new([.. Network.Nodes.Select(id => new QueueNode(result, id, network.Endpoints, withTls))]);
@@ -134,6 +135,7 @@ internal sealed class QueueTrial(Network network, RowResult result, bool withTls
     public override void Dispose()
     {
         using (Cluster)
+        using (_archive)
         using (History)
         {
             foreach (Application application in Applications)
@@ -151,7 +153,9 @@ internal sealed class QueueTrial(Network network, RowResult result, bool withTls
             application.Start(Result.Folder);
         }
 
-        History = new HistoryRun(Cluster, _verdict, Result.Folder, Result.Name, Random.Shared.Next(), [Cluster.All, Cluster.All]);
+        _archive = new LogArchive(Cluster);
+        _archive.Follow();
+        History = new HistoryRun(Cluster, _verdict, Result.Folder, Result.Name, Random.Shared.Next(), [Cluster.All, Cluster.All], _archive);
         Clock.Await("the clients work", () => Applications.All(application => application.HasFinishedJob(start, nodes[0])));
         Clock.Sleep(1);
     }

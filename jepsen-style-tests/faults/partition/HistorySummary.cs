@@ -68,7 +68,7 @@ internal static class HistorySummary
             Writes = [.. writes.Select(call => (Seconds(call.InvokedNs), Received(call)))],
             Accepted = [.. writes.Where(call => call.Kind == OperationKind.Enqueue).Select(Received)],
             Finished = [.. writes.Where(call => call.Kind == OperationKind.Ack).Select(Received)],
-            // The terms come from the log, which every node may have truncated.
+            // The terms come from the log, which --limit does not replay.
             NewLeaders = calls.Any(call => call.Term > 0) ? NewLeaders(plain) : null,
             Faults = impacts,
         };

@@ -86,8 +86,10 @@ IReadOnlyList<(string What, int Count)> Run(Schedule faults, Verdict into)
     );
     // For each node, start one client that uses only that node and one that alternates between all nodes.
     IEnumerable<IReadOnlyList<ClusterNode>> clients = cluster.All.SelectMany(node => new[] { cluster.All, [node] });
-    using var run = new HistoryRun(cluster, into, options.Directory, "partition", options.Seed, clients, flowClients: 3);
-    run.ReplaysLog = !options.HasLimit; // The reference model does not lend permits between shards.
+    // The reference model does not lend permits between shards.
+    using LogArchive? archive = options.HasLimit ? null : new LogArchive(cluster);
+    archive?.Follow();
+    using var run = new HistoryRun(cluster, into, options.Directory, "partition", options.Seed, clients, archive, flowClients: 3);
     using LimitedWorkers? limited = options.HasLimit ? new LimitedWorkers(cluster) : null;
     limited?.Start();
     FaultTimeline timeline = new FaultRunner(cluster)
@@ -113,11 +115,9 @@ IReadOnlyList<(string What, int Count)> Run(Schedule faults, Verdict into)
     Report.Write(options.Report, summary);
     Console.WriteLine($"report: {options.Report}");
 
-    // Raft safety (P10) is omitted if the calls' terms are unknown because the log was compacted.
-    bool hasLog = history.Operations.Any(call => call.Term > 0);
     return
     [
-        .. Evidence.Of(history).Where(one => hasLog || one.What[..3] != "P10"),
+        .. Evidence.Of(history, hasLog: archive is not null),
         .. FlowEvidence.Of(run.Flows!, options.Shards),
         .. limited?.Evidence ?? [],
     ];

@@ -38,9 +38,9 @@ internal sealed class Trial(string program, string directory, Plan plan, Verdict
         using var cluster = new Cluster([
             .. Enumerable.Range(1, plan.Nodes).Select(id => new Node(program, directory, id, endpoints, plan.Settings)),
         ]);
-        using var run = new HistoryRun(cluster, verdict, directory, plan.Name, plan.Seed, Enumerable.Repeat(cluster.All, 4));
-        // Checkpoints can trim the log, so the controls must show that the checkers detect a loss without it.
-        run.ReplaysLog = plan.Control is null;
+        // A control loses committed entries, so it has no single log, and the responses alone must reveal the loss.
+        using LogArchive? archive = plan.Control is null ? new LogArchive(cluster) : null;
+        using var run = new HistoryRun(cluster, verdict, directory, plan.Name, plan.Seed, Enumerable.Repeat(cluster.All, 4), archive);
         run.DrainedQueues.Add(Producer.Queue);
         using var producer = new Producer(cluster, run.Calls, plan.Seed);
         var cutter = new Cutter(cluster, disks, producer, plan.FileSystem);
@@ -48,6 +48,8 @@ internal sealed class Trial(string program, string directory, Plan plan, Verdict
         {
             long start = Stopwatch.GetTimestamp();
             LostBytes.Add(cutter.Run(cut));
+            // Only between cuts, because an open file would prevent the unmounting.
+            archive?.ReadAll();
             Console.WriteLine(
                 $"{plan.Name}: {cut}: {LostBytes[^1]:N0} bytes dropped ({Stopwatch.GetElapsedTime(start).TotalSeconds:0.0} s)"
             );

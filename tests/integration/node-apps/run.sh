@@ -48,4 +48,5 @@ status=$?
 cat "$scratch/output"
 passed=$((passed + $(awk '$2 == "pass" && NF == 3 { count = $3 } END { print count + 0 }' "$scratch/output")))
 [ "$status" -eq 0 ] || abort "all tests pass"
+skips_nothing "$scratch/output" || abort "no test is skipped"
 finish

@@ -20,8 +20,12 @@ awk '/^```/ { inside = ($0 == "```js"); next } inside' docs/guides/push.md >"$sc
 publish "$scratch/bin"
 start_dev "$scratch/data"
 
-check "every response has its effect" env -C "$scratch" node --test-reporter=spec responses.mjs
-check "each queue slows down on its own" env -C "$scratch" node --test-reporter=spec throttling.mjs
-check "real proxies and servers" env -C "$scratch" node --test-reporter=spec servers.mjs
-check "5,000 ordered jobs survive outages and kills" env -C "$scratch" node --test-reporter=spec faults.mjs
+passes() { # passes FILE
+  env -C "$scratch" node --test-reporter=spec "$1" | tee "$scratch/tests.log" && skips_nothing "$scratch/tests.log"
+}
+
+check "every response has its effect" passes responses.mjs
+check "each queue slows down on its own" passes throttling.mjs
+check "real proxies and servers" passes servers.mjs
+check "5,000 ordered jobs survive outages and kills" passes faults.mjs
 finish

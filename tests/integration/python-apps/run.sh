@@ -31,7 +31,7 @@ on_failure() { tail -n 120 "$scratch/pytest.log"; }
 # Each path gets its own process, because Django, OpenTelemetry and Sentry are configured once per process.
 passes() { # passes PATH
   timeout 600 python -m pytest -q --tb=short -p no:cacheprovider -p raftqueue.testing.pytest_plugin "$1" \
-    >"$scratch/pytest.log" 2>&1
+    >"$scratch/pytest.log" 2>&1 && skips_nothing "$scratch/pytest.log"
 }
 
 passes_on_lts() {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests the TypeScript client in workerd, Deno and Bun, and the Python worker with gevent's patches.
+# Tests the TypeScript client in workerd, Deno and Bun, and the Python worker with gevent's patches and with eager tasks.
 #
 # Usage: run.sh. Needs node, npm and micromamba. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
@@ -16,6 +16,8 @@ on_failure() { tail -n 80 "$scratch/output"; }
 
 quietly() { "$@" >"$scratch/output" 2>&1; }
 
+passes() { quietly "$@" && skips_nothing "$scratch/output"; }
+
 quietly npm install --prefix "$scratch/runtimes" --no-audit --no-fund --prefer-offline \
   workerd@1.20261217.1 deno@2.9.6 bun@1.5.0 || abort "npm installs the runtimes" "$scratch/output"
 quietly micromamba create -y -q -p "$scratch/python" --override-channels -c conda-forge \
@@ -28,9 +30,11 @@ publish "$scratch/bin"
 start_dev "$scratch/data" --nodes 1 --token "$RAFTQUEUE_TOKEN"
 
 for file in workerd workers; do
-  check "$file" quietly node --test --test-timeout=240000 --test-reporter=spec "$app/$file.test.mjs"
+  check "$file" passes node --test --test-timeout=240000 --test-reporter=spec "$app/$file.test.mjs"
 done
 # The Python client's test package starts its own node.
 export RAFTQUEUE_PUBLISHED="$scratch/bin"
-check "gevent" quietly env -C clients/python timeout 600 "$scratch/python/bin/python" -m unittest test_gevent
+for module in test_gevent test_eager_tasks; do
+  check "$module" passes env -C clients/python timeout 600 "$scratch/python/bin/python" -m unittest "$module"
+done
 finish

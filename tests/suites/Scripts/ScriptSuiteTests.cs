@@ -17,6 +17,20 @@ public sealed class ScriptSuiteTests(ITestOutputHelper output) : ScriptSuite(out
     [InlineData("tests/missing.sh")]
     public void AFailingCrashingOrEmptySuiteFails(string command) => Assert.ThrowsAny<XunitException>(() => Script(command));
 
+    [Theory]
+    [InlineData("OK (skipped=1)", "OK")]
+    [InlineData("3 passed, 10 skipped, 1 warning in 0.52s", "13 passed, 1 warning in 0.52s")]
+    [InlineData("ℹ skipped 1", "ℹ skipped 0")]
+    [InlineData("# todo 2", "# todo 0")]
+    public void ASkippedTestOfAnotherRunnerFails(string withSkip, string without)
+    {
+        static string Suite(string summary) =>
+            $". tests/scripts/suite.sh; echo '{summary}' >$scratch/log; check all skips_nothing $scratch/log; rm -r $scratch; finish";
+
+        Script(Suite(without));
+        Assert.ThrowsAny<XunitException>(() => Script(Suite(withSkip)));
+    }
+
     [Fact]
     public void ASuiteStartsInTheRootAndIgnoresNoSignal() =>
         Script("[ -f RaftQueue.sln ] && [ -z \"$(trap -p PIPE INT)\" ] && echo '1 passed, 0 failed'", needs: "bash");

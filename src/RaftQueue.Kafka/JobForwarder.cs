@@ -165,7 +165,7 @@ internal sealed class JobForwarder : IDisposable
             }
         }
 
-        _kafka.LastError = null;
+        _kafka.OnConfirmed();
         _outage.End();
         _undelivered.TryRemove(job.Id, out _);
         Interlocked.Increment(ref _forwarded);

@@ -1,4 +1,5 @@
 using Confluent.Kafka;
+using RaftQueue.Output;
 
 namespace RaftQueue.Kafka;
 
@@ -10,14 +11,11 @@ internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, s
     private static readonly TimeSpan MetadataTimeout = TimeSpan.FromSeconds(2);
 
     private readonly TaskCompletionSource<Error> _fatalError = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Credentials _credentials = new();
     private volatile string? _lastError;
 
     /// <summary>The most recent error, which explains why a request has no response yet.</summary>
-    public string? LastError
-    {
-        get => _lastError;
-        set => _lastError = value;
-    }
+    public string? LastError => _lastError;
 
     /// <summary>The error after which a client cannot continue. Its records then fail or wait without naming the cause.</summary>
     public Error? FatalError => _fatalError.Task.IsCompleted ? _fatalError.Task.Result : null;
@@ -72,7 +70,7 @@ internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, s
         config.BatchSize ??= 100_000;
         if (!batches)
             config.BatchNumMessages = 1;
-        return new ProducerBuilder<string?, byte[]?>(config).SetErrorHandler(OnError).SetLogHandler(IgnoreLog).Build();
+        return new ProducerBuilder<string?, byte[]?>(config).SetErrorHandler(OnError).SetLogHandler(OnLog).Build();
     }
 
     /// <summary>Creates a consumer for assigned partitions. librdkafka requires a group id, but never joins.</summary>
@@ -80,28 +78,14 @@ internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, s
     {
         var config = new ConsumerConfig(CopySettings()) { EnableAutoCommit = false };
         config.GroupId ??= "raftqueue-kafka";
-        return new ConsumerBuilder<string, byte[]>(config).SetErrorHandler(OnError).SetLogHandler(IgnoreLog).Build();
+        return new ConsumerBuilder<string, byte[]>(config).SetErrorHandler(OnError).SetLogHandler(OnLog).Build();
     }
 
-    /// <summary>Discards librdkafka's log, because everything relevant is also reported as an error.</summary>
-    private static void IgnoreLog(IClient client, LogMessage message) { }
-
-    /// <summary>
-    /// Recognizes rejected credentials and certificates, which librdkafka would retry forever. It uses the same codes if the
-    /// connection breaks during a handshake, and a SASL error then quotes one of its own, which all begin with "Local:".
-    /// With TLS 1.3, a broker's alert about the client's certificate arrives after the handshake, as a transport error.
-    /// </summary>
-    private static bool IsAuthenticationFailure(Error error)
+    /// <summary>Records that Kafka has confirmed a record, which outdates the earlier errors.</summary>
+    public void OnConfirmed()
     {
-        return error.Code switch
-        {
-            ErrorCode.Local_Authentication => !Has("Local:"),
-            ErrorCode.Local_Ssl => Has("certificate") || Has("unknown ca"),
-            ErrorCode.Local_Transport => Has(" alert ") && (Has("certificate") || Has("unknown ca")),
-            _ => false,
-        };
-
-        bool Has(string text) => error.Reason.Contains(text, StringComparison.Ordinal);
+        _lastError = null;
+        _credentials.OnAccepted();
     }
 
     private ClientConfig CopySettings() => new(settings.ToDictionary(StringComparer.Ordinal)) { BootstrapServers = brokers };
@@ -111,7 +95,17 @@ internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, s
         // "All brokers are down" is less informative than the preceding error.
         if (error.Code != ErrorCode.Local_AllBrokersDown)
             _lastError = error.Reason;
-        if (error.IsFatal || IsAuthenticationFailure(error))
+        // While the previous token is valid, no outage would reveal this.
+        if (Credentials.IsTokenFailure(error))
+            Colored.WriteError($"Kafka: {error.Reason.ReplaceLineEndings(" ")}; retrying.");
+        if (error.IsFatal || _credentials.IsFinal(error, Environment.TickCount64))
             _fatalError.TrySetResult(error);
+    }
+
+    /// <summary>The log is not printed, because every relevant event is also reported as an error.</summary>
+    private void OnLog(IClient client, LogMessage line)
+    {
+        if (_credentials.IsFinal(line.Message, Environment.TickCount64))
+            _fatalError.TrySetResult(new Error(ErrorCode.Local_Authentication, line.Message));
     }
 }

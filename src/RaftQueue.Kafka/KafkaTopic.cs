@@ -57,14 +57,11 @@ internal sealed class KafkaTopic : IDisposable
                     ? (Encoding.UTF8.GetString(last.Message.Value), last.Message.Timestamp.UtcDateTime)
                     : null;
             }
-            catch (KafkaException exception)
-                when (exception.Error.IsLocalError
-                    || exception.Error.Code is ErrorCode.LeaderNotAvailable or ErrorCode.NotLeaderForPartition
-                )
+            catch (KafkaException exception) when (IsTemporary(exception.Error))
             {
                 if (_kafka.FatalError is { } fatal)
                     throw new KafkaException(fatal, exception);
-                _outage.Report(_kafka.LastError ?? exception.Error.Reason);
+                _outage.Report((exception.Error.IsLocalError ? _kafka.LastError : null) ?? exception.Error.Reason);
                 await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
             }
             catch (KafkaException exception)
@@ -135,6 +132,21 @@ internal sealed class KafkaTopic : IDisposable
         }
     }
 
+    /// <summary>librdkafka retries these errors for records, but passes them on from a request for offsets.</summary>
+    private static bool IsTemporary(Error error) =>
+        error.IsLocalError
+        || error.Code
+            is ErrorCode.LeaderNotAvailable
+                or ErrorCode.NotLeaderForPartition
+                or ErrorCode.OffsetNotAvailable
+                or ErrorCode.FencedLeaderEpoch
+                or ErrorCode.UnknownLeaderEpoch
+                or ErrorCode.ReplicaNotAvailable
+                or ErrorCode.BrokerNotAvailable
+                or ErrorCode.KafkaStorageError
+                or ErrorCode.RequestTimedOut
+                or ErrorCode.NetworkException;
+
     /// <summary>Returns false if the record is too large. No other record may be unconfirmed.</summary>
     private bool TrySendAlone(JobRecord record, CancellationToken cancellationToken)
     {
@@ -160,7 +172,6 @@ internal sealed class KafkaTopic : IDisposable
 
         if ((_kafka.FatalError ?? _rejection) is { } rejection)
             throw new KafkaException(rejection);
-        _kafka.LastError = null;
         _outage.End();
     }
 
@@ -183,6 +194,8 @@ internal sealed class KafkaTopic : IDisposable
             _tooLarge.Enqueue(record);
         else if (error.IsError)
             _rejection ??= new Error(error.Code, $"topic {topic}: {error.Reason}");
+        else
+            _kafka.OnConfirmed();
         Interlocked.Decrement(ref _unconfirmed);
     }
 

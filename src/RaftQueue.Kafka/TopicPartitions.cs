@@ -75,9 +75,9 @@ internal sealed class TopicPartitions(KafkaClients kafka, IClient producer, stri
                 + $"{failed.Replicas.Length} replicas in sync{(lastError is null ? "" : $": {lastError}")}";
         lock (_lock)
         {
-            if (_unavailable.TryAdd(partition, new Unavailable(new Outage(name), $"{name} is not responding: {why}")))
-                _unavailable[partition].Outage.Report(why);
-            return _unavailable[partition].Reason;
+            _unavailable.TryAdd(partition, new Unavailable(new Outage(name)));
+            _unavailable[partition].Outage.Report(why);
+            return _unavailable[partition].Reason = $"{name} is not responding: {why}";
         }
     }
 
@@ -110,8 +110,10 @@ internal sealed class TopicPartitions(KafkaClients kafka, IClient producer, stri
         }
     }
 
-    private sealed record Unavailable(Outage Outage, string Reason)
+    private sealed record Unavailable(Outage Outage)
     {
+        public string Reason { get; set; } = "";
+
         public long ProbedAtMs { get; set; } = Environment.TickCount64;
     }
 }

@@ -7,15 +7,16 @@ namespace RaftQueue.Kafka.Tests;
 /// <summary>Accepts Kafka clients on loopback, for the behavior of a broker that librdkafka's mock lacks.</summary>
 internal sealed class BrokerListener : IAsyncDisposable
 {
-    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly TcpListener _listener;
     private readonly CancellationTokenSource _stop = new();
     private readonly Func<Stream, CancellationToken, Task> _serve;
     private readonly List<Task> _connections = [];
     private readonly Task _accepting;
 
     /// <param name="serve">Serves one connection, which is closed afterward.</param>
-    public BrokerListener(Func<Stream, CancellationToken, Task> serve)
+    public BrokerListener(Func<Stream, CancellationToken, Task> serve, int port = 0)
     {
+        _listener = new TcpListener(IPAddress.Loopback, port);
         _serve = serve;
         _listener.Start();
         _accepting = AcceptAsync();

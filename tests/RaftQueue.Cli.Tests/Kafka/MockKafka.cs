@@ -10,7 +10,7 @@ namespace RaftQueue.Kafka.Tests;
 /// <summary>Wraps librdkafka's mock brokers, which run in this process and create topics on demand.</summary>
 internal sealed class MockKafka : IDisposable
 {
-    private const int BrokerCount = 3;
+    public const int BrokerCount = 3;
 
     private readonly IProducer<Null, Null> _brokers;
     private readonly IAdminClient _admin;
@@ -32,6 +32,7 @@ internal sealed class MockKafka : IDisposable
     {
         Produce = 0,
         Fetch = 1,
+        ListOffsets = 2,
         FindCoordinator = 10,
         SaslHandshake = 17,
         ApiVersions = 18,

@@ -8,9 +8,12 @@ using RaftQueue.Runtime;
 namespace RaftQueue.JobService;
 
 /// <summary>Enqueues, reads, cancels, retries, changes and completes jobs. Thread-safe.</summary>
-public sealed class JobsService(Node node)
+public sealed class JobsService(Node node, AccessService access)
 {
     private readonly DependencyService _dependencies = new(node);
+
+    public JobsService(Node node)
+        : this(node, new AccessService(node)) { }
 
     /// <summary>Returns whether an enqueue would wait for capacity if the queue were full.</summary>
     public bool WaitsWhenFull(Caller caller, byte[] queue) => node.WaitsWhenFull(ShardOf(queue), queue);
@@ -54,9 +57,12 @@ public sealed class JobsService(Node node)
         }
 
         body = node.WithRemoteUsage(shard, body, areParentsLeased.Value, jobs.Queue);
-        CommandOutcome outcome = await node.EnqueueAsync(shard, jobs.Queue, body, waitMs, aborted).ConfigureAwait(false);
+        using CancellationTokenSource? wait = access.WatchAnonymousWait(caller, WaitsWhenFull(caller, jobs.Queue) ? waitMs : 0, aborted);
+        CommandOutcome outcome = await node.EnqueueAsync(shard, jobs.Queue, body, waitMs, wait?.Token ?? aborted).ConfigureAwait(false);
         if (held is not null)
             await _dependencies.EndHoldsAsync(WithoutSubscription(held, shard, outcome)).ConfigureAwait(false);
+        if (outcome.Kind == OutcomeKind.NotApplied)
+            access.RejectIfTokenIsMissing(caller);
         return new EnqueueOutcome(caller.ThrowIfDenied(outcome), jobs.IsSingle)
         {
             Missing = missing,
@@ -82,7 +88,8 @@ public sealed class JobsService(Node node)
                 caller,
                 await node.ReadJobAsync(id, withPayload: false, 0, consistency, aborted).ConfigureAwait(false)
             );
-        ReadOutcome read = await node.ReadJobAsync(id, withPayload: true, waitMs, consistency, aborted).ConfigureAwait(false);
+        using CancellationTokenSource? wait = access.WatchAnonymousWait(caller, waitMs, aborted);
+        ReadOutcome read = await node.ReadJobAsync(id, withPayload: true, waitMs, consistency, wait?.Token ?? aborted).ConfigureAwait(false);
         JobAccess.RequireRead(caller, read);
         return read;
     }

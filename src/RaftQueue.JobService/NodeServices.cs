@@ -6,18 +6,21 @@ namespace RaftQueue.JobService;
 /// The services of one node. They are the only way for a protocol to read or change the state. A method that
 /// takes a <see cref="Caller"/> throws <see cref="AccessDeniedException"/> for a queue that the caller may not use. Thread-safe.
 /// </summary>
-/// <param name="redact">Removes the node's configured tokens from the text of an audit entry.</param>
-public sealed class NodeServices(Node node, Func<string, string> redact) : IDisposable
+public sealed class NodeServices(Node node, Func<string, string> redact, AccessService access) : IDisposable
 {
+    /// <param name="redact">Removes the node's configured tokens from the text of an audit entry.</param>
+    public NodeServices(Node node, Func<string, string> redact)
+        : this(node, redact, new AccessService(node)) { }
+
     public int ShardCount => node.Shards.Count;
 
-    public JobsService Jobs { get; } = new(node);
+    public JobsService Jobs { get; } = new(node, access);
 
     public JobLogService Logs { get; } = new(node);
 
     public MessageService Messages => new(node, Lists);
 
-    public LeaseService Leases { get; } = new(node);
+    public LeaseService Leases { get; } = new(node, access);
 
     public LeaseSearch LeaseSearch { get; } = new(node);
 
@@ -41,7 +44,7 @@ public sealed class NodeServices(Node node, Func<string, string> redact) : IDisp
 
     public StatisticsService Statistics { get; } = new(node);
 
-    public AccessService Access { get; } = new(node);
+    public AccessService Access { get; } = access;
 
     public TokenService Tokens => new(node, Access);
 

@@ -19,12 +19,7 @@ internal sealed record Command(
 
     private static readonly Dictionary<string, Command> All = new(StringComparer.Ordinal)
     {
-        ["PUSH"] = new(
-            PushHandler.PushAsync,
-            static limits => limits.ArgumentBytes + OtherBytes,
-            IsNewWork: true,
-            AccessPolicy.Enqueue
-        ),
+        ["PUSH"] = new(PushHandler.PushAsync, MaxJobBytes, IsNewWork: true, AccessPolicy.Enqueue),
         ["PUSHB"] = new(PushHandler.PushManyAsync, static limits => limits.BatchBytes, IsNewWork: true, AccessPolicy.Enqueue),
         ["FETCH"] = new(FetchHandler.FetchAsync, ShortLimit, IsNewWork: true, AccessPolicy.Work),
         ["ACK"] = new(FinishHandler.AckAsync, ShortLimit, IsNewWork: false, AccessPolicy.Work),
@@ -48,6 +43,8 @@ internal sealed record Command(
     };
 
     public static IEnumerable<string> Names => All.Keys;
+
+    public static int MaxJobBytes(FaktoryLimits limits) => limits.ArgumentBytes + OtherBytes;
 
     public static Command? Find(string name) => All.GetValueOrDefault(name);
 

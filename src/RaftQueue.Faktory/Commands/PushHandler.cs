@@ -38,22 +38,21 @@ internal static class PushHandler
     /// </summary>
     public static async Task<ReadOnlyMemory<byte>> PushManyAsync(CommandContext context)
     {
-        using JsonDocument json = JsonText.Parse(context.Arguments);
-        if (json.RootElement.ValueKind != JsonValueKind.Array)
-            throw new FaktoryException("invalid JSON: expected an array of jobs");
-        if (json.RootElement.GetArrayLength() > MaxJobs)
-            throw new FaktoryException($"at most {MaxJobs} jobs can be pushed at a time");
+        int maxBytes = Command.MaxJobBytes(context.FrontEnd.Limits);
         var errors = new SortedDictionary<string, string>(StringComparer.Ordinal);
         var jobs = new List<PushedJob>();
-        foreach (JsonElement element in json.RootElement.EnumerateArray())
+        foreach (ReadOnlyMemory<byte> text in JsonText.SplitJobs(context.Arguments, MaxJobs))
         {
             try
             {
-                jobs.Add(PushedJob.Read(element, context.FrontEnd.Limits));
+                if (text.Length > maxBytes)
+                    throw new FaktoryException($"the job has {text.Length} bytes; the limit is {maxBytes}");
+                using JsonDocument json = JsonText.Parse(text);
+                jobs.Add(PushedJob.Read(json.RootElement, context.FrontEnd.Limits));
             }
             catch (FaktoryException exception)
             {
-                errors[element.ValueKind == JsonValueKind.Object ? element.Text("jid") ?? "" : ""] = exception.Message;
+                errors[JsonText.JidOf(text.Span)] = exception.Message;
             }
         }
 

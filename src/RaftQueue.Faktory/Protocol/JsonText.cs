@@ -12,21 +12,52 @@ internal static class JsonText
     /// </summary>
     private const int MaxDepth = 66;
 
+    private static readonly JsonReaderOptions ReaderOptions = new() { MaxDepth = MaxDepth };
+
     /// <summary>Parses the JSON argument of a command.</summary>
     /// <exception cref="FaktoryException">The text is not valid JSON or contains invalid Unicode.</exception>
     public static JsonDocument Parse(ReadOnlyMemory<byte> text)
     {
-        if (!Utf8.IsValid(text.Span))
-            throw new FaktoryException("invalid JSON: not valid UTF-8");
-        try
+        Validate(text.Span);
+        return JsonDocument.Parse(text, new JsonDocumentOptions { MaxDepth = MaxDepth });
+    }
+
+    /// <summary>
+    /// Returns the text of each job in the array of a PUSHB. A document of the whole array could take many times its size.
+    /// </summary>
+    /// <exception cref="FaktoryException">The text is invalid, or has too many jobs.</exception>
+    public static List<ReadOnlyMemory<byte>> SplitJobs(ReadOnlyMemory<byte> text, int maxJobs)
+    {
+        Validate(text.Span);
+        var reader = new Utf8JsonReader(text.Span, ReaderOptions);
+        if (!reader.Read() || reader.TokenType != JsonTokenType.StartArray)
+            throw new FaktoryException("invalid JSON: expected an array of jobs");
+        var jobs = new List<ReadOnlyMemory<byte>>();
+        while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
         {
-            CheckEscapes(text.Span);
-            return JsonDocument.Parse(text, new JsonDocumentOptions { MaxDepth = MaxDepth });
+            if (jobs.Count == maxJobs)
+                throw new FaktoryException($"at most {maxJobs} jobs can be pushed at a time");
+            int start = (int)reader.TokenStartIndex;
+            reader.Skip();
+            jobs.Add(text[start..(int)reader.BytesConsumed]);
         }
-        catch (JsonException exception)
+
+        return jobs;
+    }
+
+    /// <summary>Returns the <c>jid</c> of one of <see cref="SplitJobs"/>, or an empty string if it has none.</summary>
+    public static string JidOf(ReadOnlySpan<byte> job)
+    {
+        var reader = new Utf8JsonReader(job, ReaderOptions);
+        reader.Read();
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            throw new FaktoryException($"invalid JSON: {exception.Message}");
+            if (reader.ValueTextEquals("jid"u8) && reader.Read() && reader.TokenType == JsonTokenType.String)
+                return reader.GetString()!;
+            reader.Skip();
         }
+
+        return "";
     }
 
     /// <summary>Parses the argument of a command that takes one JSON object.</summary>
@@ -80,12 +111,14 @@ internal static class JsonText
     }
 
     /// <summary>
-    /// Throws if any string contains an unpaired surrogate escape. The JSON parser only detects these when a string is decoded,
-    /// so every escaped string is decoded here.
+    /// Throws if the text is not valid JSON and Unicode. The JSON parser only detects an unpaired surrogate escape when a string
+    /// is decoded, so every escaped string is decoded here.
     /// </summary>
-    private static void CheckEscapes(ReadOnlySpan<byte> text)
+    private static void Validate(ReadOnlySpan<byte> text)
     {
-        var reader = new Utf8JsonReader(text, new JsonReaderOptions { MaxDepth = MaxDepth });
+        if (!Utf8.IsValid(text))
+            throw new FaktoryException("invalid JSON: not valid UTF-8");
+        var reader = new Utf8JsonReader(text, ReaderOptions);
         try
         {
             while (reader.Read())
@@ -93,6 +126,10 @@ internal static class JsonText
                 if (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName && reader.ValueIsEscaped)
                     reader.GetString();
             }
+        }
+        catch (JsonException exception)
+        {
+            throw new FaktoryException($"invalid JSON: {exception.Message}");
         }
         catch (InvalidOperationException)
         {

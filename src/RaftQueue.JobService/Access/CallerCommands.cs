@@ -48,6 +48,7 @@ internal static class CallerCommands
     /// <summary>Returns the outcome unless it is a denial.</summary>
     public static CommandOutcome ThrowIfDenied(this Caller caller, CommandOutcome outcome) =>
         !outcome.IsDenial() ? outcome
-        : outcome.Code == ResultCode.Unauthorized ? throw AccessDeniedException.Revoked()
-        : throw caller.Outside("A job, schedule, limit or operation in this request");
+        : outcome.Code == ResultCode.Forbidden ? throw caller.Outside("A job, schedule, limit or operation in this request")
+        : caller.IsAnonymous ? throw AccessDeniedException.MissingAdminToken()
+        : throw AccessDeniedException.Revoked();
 }

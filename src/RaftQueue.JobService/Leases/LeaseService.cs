@@ -5,10 +5,13 @@ using RaftQueue.Runtime;
 namespace RaftQueue.JobService;
 
 /// <summary>Leases jobs, and finishes, extends and releases leases. Thread-safe.</summary>
-public sealed class LeaseService(Node node)
+public sealed class LeaseService(Node node, AccessService access)
 {
     private readonly WeightedQueueSelector _selector = new();
     private readonly DependencyService _dependencies = new(node);
+
+    public LeaseService(Node node)
+        : this(node, new AccessService(node)) { }
 
     /// <summary>
     /// Applies the acks and nacks that the request carries, then leases jobs. If <paramref name="aborted"/> is signaled, the
@@ -22,7 +25,7 @@ public sealed class LeaseService(Node node)
         List<LeaseSegment> segments = request.Segments(caller, node.Shards.Count, _selector);
         if (request.Finish.Count == 0)
         {
-            CommandOutcome only = await PollAsync(segments, WaitMsOf(caller, request), aborted).ConfigureAwait(false);
+            CommandOutcome only = await PollAsync(caller, segments, WaitMsOf(caller, request), aborted).ConfigureAwait(false);
             only = await RepeatIfDiscardedAsync(only, segments, aborted).ConfigureAwait(false);
             return new LeaseOutcome(caller.ThrowIfDenied(only), []) { HasKey = request.Key is not null };
         }
@@ -45,7 +48,7 @@ public sealed class LeaseService(Node node)
         if (leased is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty })
         {
             long waitMs = finished.All(static result => result.AreOk) ? WaitMsOf(caller, request) : 0;
-            leased = await PollAsync(segments, waitMs, aborted).ConfigureAwait(false);
+            leased = await PollAsync(caller, segments, waitMs, aborted).ConfigureAwait(false);
         }
 
         leased = await RepeatIfDiscardedAsync(leased, segments, aborted).ConfigureAwait(false);
@@ -139,10 +142,19 @@ public sealed class LeaseService(Node node)
     /// <summary>
     /// A request that may not wait still gets the ready jobs. An empty response would make it poll again at once.
     /// </summary>
-    private async ValueTask<CommandOutcome> PollAsync(List<LeaseSegment> segments, long waitMs, CancellationToken aborted)
+    private async ValueTask<CommandOutcome> PollAsync(Caller caller, List<LeaseSegment> segments, long waitMs, CancellationToken aborted)
     {
         bool isDenied = waitMs > 0 && ILongPollAdmission.Current?.TryBeginLongPoll(LongPollKind.Lease) == false;
-        CommandOutcome outcome = await node.LeaseAsync(segments, isDenied ? 0 : waitMs, aborted).ConfigureAwait(false);
+        using CancellationTokenSource? wait = access.WatchAnonymousWait(caller, waitMs, aborted);
+        CommandOutcome outcome = await node.LeaseAsync(segments, isDenied ? 0 : waitMs, wait?.Token ?? aborted).ConfigureAwait(false);
+        if (wait is not null && access.HasTokens)
+        {
+            // The state machine accepts every command without a caller, so it may have granted jobs since the first token.
+            if (outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok })
+                node.Revoke(outcome.Shard, outcome.Result.Span);
+            return CommandOutcome.Applied(outcome.Shard, outcome.Index, ResultCode.Unauthorized, default);
+        }
+
         return isDenied && outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty }
             ? CommandOutcome.NotApplied(outcome.Shard, NotAppliedReason.TooManyLongPolls)
             : outcome;

@@ -11,7 +11,7 @@ internal static class ConsoleLogging
 {
     private const string TimestampFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";
 
-    /// <exception cref="SettingsException">The formatter is unknown.</exception>
+    /// <exception cref="SettingsException">The formatter or a level is unknown.</exception>
     public static void Configure(ILoggingBuilder logging, IConfigurationSection settings)
     {
         new SettingsSection(settings.GetSection("Console")).Text(
@@ -20,6 +20,7 @@ internal static class ConsoleLogging
             static name => name.ToLowerInvariant() is "simple" or "json" or "systemd",
             ConsoleFormatterNames.Simple
         );
+        CheckLevels(settings);
         logging.AddConfiguration(settings);
         // These defaults precede AddConsole, which binds the settings. Without a formatter name, the console ignores the options
         // of the simple formatter.
@@ -38,6 +39,23 @@ internal static class ConsoleLogging
         });
         logging.AddConsole();
         logging.Services.PostConfigure<LoggerFilterOptions>(static filter => AddFrameworkRules(filter.Rules));
+    }
+
+    /// <summary>The framework reads the levels when it creates the first logger, and its error does not name the setting.</summary>
+    private static void CheckLevels(IConfigurationSection settings)
+    {
+        foreach ((string path, string? value) in settings.AsEnumerable().Where(static one => !string.IsNullOrEmpty(one.Value)))
+        {
+            if (path.EndsWith(":LogLevel", StringComparison.OrdinalIgnoreCase))
+                throw new SettingsException($"{path} is \"{value}\"; it must be a section, as in {path}:Default.");
+            bool isLevel =
+                path.Contains(":LogLevel:", StringComparison.OrdinalIgnoreCase)
+                || path.EndsWith(":LogToStandardErrorThreshold", StringComparison.OrdinalIgnoreCase);
+            if (isLevel && !(Enum.TryParse(value, ignoreCase: true, out LogLevel level) && Enum.IsDefined(level)))
+                throw new SettingsException(
+                    $"{path} is \"{value}\"; it must be Trace, Debug, Information, Warning, Error, Critical or None."
+                );
+        }
     }
 
     /// <summary>

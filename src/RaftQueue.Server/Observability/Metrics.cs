@@ -8,7 +8,7 @@ using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Server.Observability;
 
-/// <summary>Collects metrics for <c>/metrics</c> and for the collector at <c>OTEL_EXPORTER_OTLP_ENDPOINT</c>.</summary>
+/// <summary>Collects metrics for <c>/metrics</c> and for <see cref="OtlpExport"/>.</summary>
 internal static class Metrics
 {
     /// <summary>Creates the meter provider for one node.</summary>
@@ -36,9 +36,7 @@ internal static class Metrics
                 prometheus.ScopeInfoEnabled = false;
                 prometheus.ScrapeResponseCacheDurationMilliseconds = 0;
             });
-        if (OtlpExport.IsConfigured)
-            builder.AddLoggedOtlpExporter(logger);
-        return builder.Build();
+        return builder.AddLoggedOtlpExporter(logger).Build();
     }
 
     /// <summary>

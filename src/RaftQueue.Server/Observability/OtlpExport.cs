@@ -1,22 +1,34 @@
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Metrics;
+using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Server.Observability;
 
-/// <summary>Sends metrics to the collector at <c>OTEL_EXPORTER_OTLP_ENDPOINT</c>.</summary>
+/// <summary>Sends metrics to the collector that OpenTelemetry's environment variables name.</summary>
 public static class OtlpExport
 {
-    /// <summary>Whether an endpoint is set. The exporter would otherwise default to a collector on localhost.</summary>
-    public static bool IsConfigured => !string.IsNullOrEmpty(Environment.GetEnvironmentVariable("OTEL_EXPORTER_OTLP_ENDPOINT"));
+    /// <summary>Whether the variables request an export.</summary>
+    /// <exception cref="SettingsException">A variable is invalid.</exception>
+    public static bool IsConfigured => new OtlpSettings().IsEnabled;
 
-    /// <summary>Adds the exporter, and logs each new cause of failure.</summary>
-    public static MeterProviderBuilder AddLoggedOtlpExporter(this MeterProviderBuilder builder, ILogger logger) =>
-        builder.AddOtlpExporter(options =>
+    /// <summary>Applies the variables, adds the exporter if they request it, and logs each new cause of failure.</summary>
+    /// <exception cref="SettingsException">A variable is invalid.</exception>
+    public static MeterProviderBuilder AddLoggedOtlpExporter(this MeterProviderBuilder builder, ILogger logger)
+    {
+        var settings = new OtlpSettings();
+        builder.ConfigureServices(services => services.AddSingleton(settings.ForSdk()));
+        if (!settings.IsEnabled)
+            return builder;
+        return builder.AddOtlpExporter(options =>
         {
+            if (settings.Endpoint is { } endpoint)
+                options.Endpoint = endpoint;
             Func<HttpClient> createClient = options.HttpClientFactory;
             options.HttpClientFactory = () => new HttpClient(new LoggingHandler(createClient(), options, logger));
         });
+    }
 
     /// <summary>
     /// The exporter reports errors only to an event source, which a native executable lacks. This handler wraps the exporter's

@@ -11,9 +11,10 @@ namespace RaftQueue.Sqs.Protocol;
 internal sealed class FormFields : RequestFields
 {
     // Limits against abusive forms. A valid batch of 1,000 messages has fewer than MaxFields fields, and no valid name has more
-    // than MaxParts segments.
+    // than MaxParts segments. Each distinct prefix of a name takes memory, and valid names share most of theirs.
     private const int MaxFields = 50_000;
     private const int MaxParts = 8;
+    private const int MaxPrefixes = 2 * MaxFields;
 
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
@@ -30,6 +31,7 @@ internal sealed class FormFields : RequestFields
     {
         var root = new FormFields();
         int count = 0;
+        int prefixes = 0;
         foreach (Range range in form.Split((byte)'&'))
         {
             ReadOnlySpan<byte> field = form[range];
@@ -38,7 +40,9 @@ internal sealed class FormFields : RequestFields
             if (++count > MaxFields)
                 throw Malformed($"The request has more than {MaxFields} fields.");
             int end = field.IndexOf((byte)'=');
-            root.Add(Decode(end < 0 ? field : field[..end]), end < 0 ? "" : Decode(field[(end + 1)..]));
+            prefixes += root.Add(Decode(end < 0 ? field : field[..end]), end < 0 ? "" : Decode(field[(end + 1)..]));
+            if (prefixes > MaxPrefixes)
+                throw Malformed($"The request has too many fields: their names have more than {MaxPrefixes} distinct prefixes.");
         }
 
         return root;
@@ -98,21 +102,28 @@ internal sealed class FormFields : RequestFields
                 : throw Malformed($"{list}.{key} does not have a numeric index.");
     }
 
-    private void Add(string path, string text)
+    /// <summary>Adds a field, and returns the number of new prefixes in its name.</summary>
+    private int Add(string path, string text)
     {
-        string[] names = path.Split('.');
+        string[] names = path.Split('.', MaxParts + 1);
         if (names.Length > MaxParts)
             throw Malformed($"Unknown parameter {path[..Math.Min(path.Length, 100)]}.");
         FormFields at = this;
+        int added = 0;
         foreach (string name in names)
         {
             at._parts ??= new Dictionary<string, FormFields>(StringComparer.Ordinal);
             if (!at._parts.TryGetValue(name, out FormFields? part))
+            {
                 at._parts.Add(name, part = new FormFields());
+                added++;
+            }
+
             at = part;
         }
 
         at._text = text;
+        return added;
     }
 
     private static string Decode(ReadOnlySpan<byte> encoded)

@@ -5,6 +5,12 @@ namespace RaftQueue.Sqs.Protocol;
 /// <summary>The parameters of a request in the SQS JSON protocol, or of an object nested in it.</summary>
 internal sealed class JsonFields : RequestFields
 {
+    /// <summary>
+    /// Bounds the memory of a parsed request, which grows with the number of values rather than with their size. A batch of 1,000
+    /// messages with 80 attributes each has fewer.
+    /// </summary>
+    private const int MaxValues = 250_000;
+
     private readonly JsonElement _object;
 
     private JsonFields(JsonElement value)
@@ -29,8 +35,9 @@ internal sealed class JsonFields : RequestFields
     {
         try
         {
-            using JsonDocument document = JsonDocument.Parse(body.IsEmpty ? "{}"u8.ToArray() : body);
-            return new JsonFields(document.RootElement.Clone());
+            ReadOnlySpan<byte> json = body.IsEmpty ? "{}"u8 : body.Span;
+            CheckValueCount(json);
+            return new JsonFields(JsonElement.Parse(json));
         }
         catch (JsonException exception)
         {
@@ -64,11 +71,23 @@ internal sealed class JsonFields : RequestFields
                 .Select(static member => KeyValuePair.Create<string, RequestFields>(member.Key, new JsonFields(member.Value))),
         ];
 
+    private static void CheckValueCount(ReadOnlySpan<byte> json)
+    {
+        var reader = new Utf8JsonReader(json);
+        int count = 0;
+        while (reader.Read())
+        {
+            bool isValue = reader.TokenType is not (JsonTokenType.PropertyName or JsonTokenType.EndObject or JsonTokenType.EndArray);
+            if (isValue && ++count > MaxValues)
+                throw new SqsException(SqsError.Invalid($"The request has more than {MaxValues} values. Send smaller batches."));
+        }
+    }
+
     /// <summary>Returns a member's name, without the index of a form such as <c>AttributeName.1</c>.</summary>
     private static string NameOf(JsonProperty member)
     {
         string name = Decoded("A parameter", () => member.Name);
-        return name.Split('.') is [var list, _] && list.EndsWith("AttributeName", StringComparison.Ordinal) ? list : name;
+        return name.Split('.', 3) is [var list, _] && list.EndsWith("AttributeName", StringComparison.Ordinal) ? list : name;
     }
 
     private JsonElement? Find(string name)

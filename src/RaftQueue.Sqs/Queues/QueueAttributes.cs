@@ -16,6 +16,7 @@ internal static class QueueAttributes
     public const string Modified = "LastModifiedTimestamp";
     public const long DefaultLeaseMs = 30_000;
 
+    private const int MaxValueLength = 8192;
     private const string MessageSize = "MaximumMessageSize";
 
     private static readonly string[] Stored =
@@ -63,6 +64,11 @@ internal static class QueueAttributes
     {
         foreach ((string name, string value) in attributes)
         {
+            // Some values are JSON, which takes many times its size when it is parsed.
+            if (value.Length > MaxValueLength)
+                throw new SqsException(
+                    new SqsError(400, "InvalidAttributeValue", $"An attribute's value can have at most {MaxValueLength} characters.")
+                );
             switch (name)
             {
                 case "VisibilityTimeout":

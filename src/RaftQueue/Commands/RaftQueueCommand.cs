@@ -68,7 +68,7 @@ internal static class RaftQueueCommand
                 new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null }
             );
         }
-        catch (UsageException exception)
+        catch (Exception exception) when (exception is UsageException or Server.Hosting.SettingsException)
         {
             Colored.WriteError(exception.Message);
             return ExitCode.UsageError;

@@ -140,6 +140,7 @@ public sealed class PlatformSettingsTests : IDisposable
         "Logging:LogLevel:Microsoft.AspNetCore.Hosting.Diagnostics=Information"
     )]
     [InlineData("RaftQueue", LogLevel.Debug, "Logging:LogLevel:Default=Debug")]
+    [InlineData("RaftQueue", LogLevel.Debug, "Logging:LogLevel:Default=DEBUG", "Logging:LogLevel:RaftQueue=")]
     public void TheFrameworkLogsRequestsOnlyIfItsCategoryIsNamed(string category, LogLevel lowest, params string[] settings)
     {
         using ServiceProvider services = new ServiceCollection()
@@ -157,6 +158,21 @@ public sealed class PlatformSettingsTests : IDisposable
             new ServiceCollection().AddLogging(logging => ConsoleLogging.Configure(logging, settings))
         );
         Assert.Contains("Logging:Console:FormatterName is \"xml\"", exception.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("Logging:LogLevel:Default", "Info", "Trace, Debug, Information, Warning, Error, Critical or None")]
+    [InlineData("Logging:LogLevel:RaftQueue", "99", "Information")]
+    [InlineData("Logging:Console:loglevel:Microsoft.AspNetCore", "warn", "Warning")]
+    [InlineData("Logging:Console:LogToStandardErrorThreshold", "Fatal", "Critical")]
+    [InlineData("Logging:LogLevel", "Debug", "Logging:LogLevel:Default")]
+    public void AnInvalidLogLevelIsRejected(string name, string value, string remedy)
+    {
+        IConfigurationSection settings = Configuration([$"{name}={value}"]).GetSection("Logging");
+        SettingsException exception = Assert.Throws<SettingsException>(() =>
+            LoggerFactory.Create(logging => ConsoleLogging.Configure(logging, settings))
+        );
+        Assert.Matches($"^{name} is \"{value}\"; it must be .*{remedy}", exception.Message);
     }
 
     private static ServerOptions Read(params string[] settings) => SettingsReader.Read(Configuration(settings));

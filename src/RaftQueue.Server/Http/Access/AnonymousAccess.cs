@@ -4,7 +4,7 @@ using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>Finds out whether a node without an AdminToken may serve anonymous clients, and logs it if not.</summary>
+/// <summary>Finds out whether a node without an AdminToken may serve anonymous clients. If not, logs it and ends their waits.</summary>
 internal static class AnonymousAccess
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -19,6 +19,8 @@ internal static class AnonymousAccess
             if (server.IsReady)
                 await access.TryCatchUpOnceAsync();
             bool hasTokens = access.HasTokens;
+            if (hasTokens)
+                access.EndAnonymousWaits();
             if (hasTokens && !hadTokens)
                 ServerLog.AnonymousAccessEnded(server.Logger);
             else if (hadTokens && !hasTokens)

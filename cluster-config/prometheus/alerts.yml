@@ -127,6 +127,15 @@ groups:
           summary: Node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} has peers in another cluster.
           runbook: docs/operations/runbooks.md#25-a-node-belongs-to-another-cluster
 
+      - alert: RaftQueueClusterTimeWrong
+        expr: abs(raftqueue_cluster_time_offset_seconds) > 60
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The time of cluster {{ $labels.raftqueue_cluster }} is over a minute from the clock of node {{ $labels.instance }}.
+          runbook: docs/operations/runbooks.md#26-cluster-time-is-wrong
+
       - alert: RaftQueueStateInDoubt
         expr: max without (shard) (raftqueue_shard_in_doubt) == 1
         for: 1m

@@ -150,8 +150,7 @@ internal sealed class RunnerOptions(ParseResult result)
         if (unmatched.FirstOrDefault(token => MutantNames is null || token.StartsWith('-')) is { } unknown)
             return $"'{unknown}' is not an option";
         ulong? generated = Property ?? Slow ?? Messages ?? OldMachines ?? Waiting;
-        bool many =
-            Minutes is not null || Corpus is not null || (Seeds ?? Fixed ?? generated) is not null;
+        bool many = Minutes is not null || Corpus is not null || (Seeds ?? Fixed ?? generated) is not null;
         bool fromFile = Schedule is not null && Seed is null;
         int modes =
             (many ? 1 : 0)
@@ -169,8 +168,7 @@ internal sealed class RunnerOptions(ParseResult result)
             return "--replay requires --property, --slow, --messages, --old-machines or --waiting";
         if (Verbose && Seed is null && !fromFile)
             return "--verbose requires --seed or --schedule";
-        bool isOnlyFixed =
-            Fixed is not null && Minutes is null && Corpus is null && (Seeds ?? generated) is null;
+        bool isOnlyFixed = Fixed is not null && Minutes is null && Corpus is null && (Seeds ?? generated) is null;
         if (SaveLogs is not null && !isOnlyFixed)
             return "--save-logs requires --fixed as the only mode";
         if (Plain && MutantNames is null)

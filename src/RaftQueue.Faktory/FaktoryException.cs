@@ -7,6 +7,8 @@ namespace RaftQueue.Faktory;
 /// <summary>Fails a command with an error message that is returned to the client.</summary>
 internal sealed class FaktoryException(string message) : Exception(message)
 {
+    public const string Stray = "this node belongs to another cluster than its peers; retry the command on another node";
+
     private const string NoLeader = "the cluster currently has no leader; retry the command";
     private const string Stopping = "this node is stopping; retry the command on another node";
     private const string Unknown = "the outcome of the command is unknown; retry it";
@@ -58,7 +60,7 @@ internal sealed class FaktoryException(string message) : Exception(message)
             NotAppliedReason.TooLarge => "the command is too large; push fewer jobs at a time",
             NotAppliedReason.DiskFull => "the leader's disk is full; nothing was applied",
             NotAppliedReason.Removed => "this node was removed from the cluster; retry the command on another node",
-            NotAppliedReason.Stray => "this node belongs to another cluster than its peers; retry the command on another node",
+            NotAppliedReason.Stray => Stray,
             NotAppliedReason.CannotRespond or NotAppliedReason.Stalled =>
                 "this node has no state yet, or its disk is full or stalled; retry the command on another node",
             _ => "the cluster is overloaded; retry the command",

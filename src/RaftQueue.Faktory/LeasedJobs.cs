@@ -37,12 +37,16 @@ internal sealed class LeasedJobs(RetryingRequests requests) : IDisposable
     public void Remove(string jid) => _cache.Remove(jid);
 
     /// <summary>Returns the token of the worker's active or expired lease on this <c>jid</c>, or null if it has none.</summary>
-    /// <exception cref="FaktoryException">The cluster's state cannot be read.</exception>
+    /// <exception cref="FaktoryException">The cluster's state cannot be read, or this node is stray.</exception>
     public async ValueTask<LeaseToken?> FindAsync(Caller caller, string jid, byte[] worker)
     {
         var query = new LeaseQuery(worker, HasJid, _cache.TryGetValue(jid, out JobId cached) ? cached : null);
         FoundLease found = await requests.FindLeaseAsync(caller, query, CancellationToken.None);
-        return found.FailedRead is { } read ? throw FaktoryException.Of(read, requests.IsStopping) : found.Token;
+        if (found.FailedRead is { } read)
+            throw FaktoryException.Of(read, requests.IsStopping);
+        return found.Token is null && requests.Services.IsStray
+            ? throw new FaktoryException(FaktoryException.Stray)
+            : found.Token;
 
         bool HasJid(JobId id, ReadOnlySpan<byte> content)
         {

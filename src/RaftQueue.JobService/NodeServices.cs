@@ -14,6 +14,9 @@ public sealed class NodeServices(Node node, Func<string, string> redact, AccessS
 
     public int ShardCount => node.Shards.Count;
 
+    /// <inheritdoc cref="Node.IsStray"/>
+    public bool IsStray => node.IsStray;
+
     public JobsService Jobs { get; } = new(node, access);
 
     public JobLogService Logs { get; } = new(node);

@@ -109,12 +109,7 @@ public sealed class RetryingRequests(NodeServices services, IClock clock, Cancel
         CancellationToken aborted
     )
     {
-        return await RetryAsync(
-                SendAsync,
-                static tokens => !tokens.Any(static token => token.State is LeaseVerbState.NotApplied or LeaseVerbState.Unknown),
-                aborted
-            )
-            .ConfigureAwait(false);
+        return await RetryAsync(SendAsync, static tokens => tokens.All(IsDecided), aborted).ConfigureAwait(false);
 
         async ValueTask<IReadOnlyList<LeaseVerbResult>> SendAsync()
         {
@@ -171,7 +166,10 @@ public sealed class RetryingRequests(NodeServices services, IClock clock, Cancel
 
     private static bool IsDecided(CommandOutcome outcome) =>
         (outcome.Kind == OutcomeKind.Applied && outcome.Code != ResultCode.DuplicateRequest)
-        || outcome.Reason is NotAppliedReason.TooLarge or NotAppliedReason.TooManyLongPolls;
+        || outcome.Reason is NotAppliedReason.TooLarge or NotAppliedReason.TooManyLongPolls or NotAppliedReason.Stray;
+
+    private static bool IsDecided(LeaseVerbResult result) =>
+        result.State is not (LeaseVerbState.NotApplied or LeaseVerbState.Unknown) || result.Reason == NotAppliedReason.Stray;
 
     /// <summary>Retries until the outcome is definite or the timeout elapses, and returns the last outcome.</summary>
     private async Task<T> RetryAsync<T>(Func<ValueTask<T>> send, Predicate<T> isDecided, CancellationToken aborted)

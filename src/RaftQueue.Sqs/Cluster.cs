@@ -50,6 +50,7 @@ internal sealed class Cluster(RetryingRequests requests)
             { Kind: OutcomeKind.NotApplied, Reason: NotAppliedReason.TooLarge } => SqsError.Invalid(
                 "The request is too large. Send fewer messages per request."
             ),
+            { Reason: NotAppliedReason.Stray } => SqsError.Stray,
             { Kind: OutcomeKind.NotApplied } => SqsError.Unavailable(
                 "The cluster cannot accept this request right now. The request was not applied."
             ),

@@ -33,6 +33,9 @@ public sealed record SqsError(int Status, string Name, string Message)
 
     public static SqsError NoLeader { get; } = Unavailable("Timed out waiting for a leader.");
 
+    public static SqsError Stray { get; } =
+        Unavailable("This node belongs to another cluster than its peers. The request was not applied.");
+
     public static SqsError InvalidToken { get; } =
         new(
             403,

@@ -63,7 +63,13 @@ public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
         }
         catch (SqsException exception)
         {
-            return Reject(request.Target, request.RequestId, exception.Error);
+            // What a stray node lacks may exist in the real cluster.
+            bool isMissing = exception.Error.Name is "QueueDoesNotExist" or "ResourceNotFoundException";
+            return Reject(
+                request.Target,
+                request.RequestId,
+                isMissing && requests.Services.IsStray ? SqsError.Stray : exception.Error
+            );
         }
     }
 

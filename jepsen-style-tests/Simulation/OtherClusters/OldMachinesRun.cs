@@ -101,7 +101,10 @@ internal sealed class OldMachinesRun(ulong seed, OldMachinesCase kind) : IDispos
         foreach (SimulatedNode node in added)
         {
             cluster.Start(node);
-            Change(old[0], new(ClusterChangeKind.Add, node.Id) { Peer = $"node{node.Id}:9090", Http = $"http://node{node.Id}:8080" });
+            Change(
+                old[0],
+                new(ClusterChangeKind.Add, node.Id) { Peer = $"node{node.Id}:9090", Http = $"http://node{node.Id}:8080" }
+            );
         }
 
         AwaitFounding(added);

@@ -52,8 +52,7 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
     public void OnNewEntry(LogEntry entry)
     {
         Require.That(
-            entry.Header.ClusterVersion == ClusterVersions.None
-                || entry.Header.ClusterVersion >= Releases.Previous,
+            entry.Header.ClusterVersion == ClusterVersions.None || entry.Header.ClusterVersion >= Releases.Previous,
             $"P18: shard {entry.Header.Shard} starts at version {entry.Header.ClusterVersion}, although every release supports a newer one"
         );
         if (entry.Header.ClusterVersion != ClusterVersions.None)

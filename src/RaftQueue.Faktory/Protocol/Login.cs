@@ -10,8 +10,7 @@ internal sealed class Login
 {
     private const int SaltCharacters = 32;
 
-    private readonly AccessService _access;
-    private readonly AuditService _audit;
+    private readonly NodeServices _services;
     private readonly FaktoryPassword _password;
     private readonly string _salt;
 
@@ -20,8 +19,8 @@ internal sealed class Login
 
     public Login(NodeServices services, FaktoryPassword password)
     {
-        (_access, _audit, _password) = (services.Access, services.Audit, password);
-        _salt = _access.Salt is { Length: > 0 } salt ? salt : LocalSalt;
+        (_services, _password) = (services, password);
+        _salt = services.Access.Salt is { Length: > 0 } salt ? salt : LocalSalt;
     }
 
     /// <summary>The hash iteration count and the salt, as JSON members for the greeting.</summary>
@@ -47,15 +46,20 @@ internal sealed class Login
 
             // The token may have just been created or revoked through another node. During an outage, a known token may still
             // connect, because its commands are checked again.
-            bool isCurrent = await _access.TryCatchUpAsync();
-            if (_access.FindByFaktory(proof) is { } caller)
+            bool isCurrent = await _services.Access.TryCatchUpAsync();
+            if (_services.Access.FindByFaktory(proof) is { } caller)
                 return caller;
+            if (_services.IsStray)
+                throw new FaktoryException(FaktoryException.Stray);
             if (!isCurrent || _salt == LocalSalt)
                 throw new FaktoryException("this node cannot verify the password yet; retry or connect to another node");
         }
 
         client.ReportFailedLogin(isPasswordMissing: string.IsNullOrEmpty(passwordHash));
-        await _audit.RecordUnidentifiedAsync(AccessPolicy.AnyToken, new AuditedRequest("Faktory", client.Address, "HELLO"));
+        await _services.Audit.RecordUnidentifiedAsync(
+            AccessPolicy.AnyToken,
+            new AuditedRequest("Faktory", client.Address, "HELLO")
+        );
         throw new FaktoryException("Invalid password");
     }
 }

@@ -234,6 +234,8 @@ public sealed class LeaseService(Node node, AccessService access)
 
         var results = new LeaseVerbResults(batch, await Task.WhenAll(sent).ConfigureAwait(false));
         batch.FollowUps?.ExplainRejections(results);
+        if (node.IsStray)
+            results.RejectLostLeasesAsStray();
         return results;
     }
 }

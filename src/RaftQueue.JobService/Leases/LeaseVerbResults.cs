@@ -38,7 +38,7 @@ public sealed class LeaseVerbResults
     /// The failure of the whole batch if all shards failed in the same way: the command was not applied, its outcome is unknown,
     /// the idempotency key conflicts, or access was denied. Null if the lease tokens have individual results.
     /// </summary>
-    public CommandOutcome? CommonFailure { get; }
+    public CommandOutcome? CommonFailure { get; private set; }
 
     /// <summary>Whether the batch changed nothing, because every shard had already seen its idempotency key.</summary>
     public bool AreReplayed { get; }
@@ -49,6 +49,21 @@ public sealed class LeaseVerbResults
     public bool HasForbidden => Array.Exists(Decided, static outcome => outcome.Code == ResultCode.Forbidden);
 
     internal void Replace(int index, LeaseVerbResult result) => _tokens[index] = result;
+
+    /// <summary>
+    /// On a stray node, a lease that seems lost may be the real cluster's. The command has not changed that job, so the worker can
+    /// repeat it on another node.
+    /// </summary>
+    internal void RejectLostLeasesAsStray()
+    {
+        if (_tokens.Length > 0 && Array.TrueForAll(_tokens, static token => token.State == LeaseVerbState.LeaseLost))
+            CommonFailure = CommandOutcome.NotApplied(default, NotAppliedReason.Stray);
+        foreach (ref LeaseVerbResult token in _tokens.AsSpan())
+        {
+            if (token.State == LeaseVerbState.LeaseLost)
+                token = new LeaseVerbResult(LeaseVerbState.NotApplied) { Reason = NotAppliedReason.Stray };
+        }
+    }
 
     private static CommandOutcome? FindCommonFailure(LeaseVerbBatch batch, IReadOnlyList<CommandOutcome> outcomes)
     {

@@ -15,7 +15,6 @@ namespace RaftQueue.Runtime;
 internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointFiles files, INodeLog nodeLog)
 {
     private byte[] _bootstrapVersions = [];
-
     private bool _hasDiverged; // the stored state has diverged, as opposed to being corrupt
 
     public ShardId Shard => shard;

@@ -39,6 +39,9 @@ internal sealed class HealthReports(NodeShared node)
     /// <summary>Returns whether a connected peer has reported that its disk is full. Thread-safe.</summary>
     public bool IsDiskFull(NodeId peer) => _reports.GetValueOrDefault(peer) is { IsDiskFull: true };
 
+    /// <summary>Returns how far a leading peer's cluster time was ahead of this node's clock at its last report, or null.</summary>
+    public long? TimeOffsetMsOf(NodeId peer) => _reports.GetValueOrDefault(peer)?.TimeOffsetMs;
+
     /// <summary>Returns the applied index that a connected peer last reported, or null.</summary>
     public LogIndex? AppliedIndexOf(NodeId peer, ShardId shard) => _reports.GetValueOrDefault(peer)?.Applied[shard.Value];
 
@@ -63,7 +66,10 @@ internal sealed class HealthReports(NodeShared node)
         var applied = new LogIndex[node.Options.Shards];
         for (int shard = 0; shard < applied.Length; shard++)
             applied[shard] = new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(indexes[(shard * sizeof(long))..]));
-        _reports[peer] = new Report(problem, IsDiskFull: numbers is [_, 1, ..], applied, nowMicroseconds / 1000);
+        long? offsetMs = numbers is [_, _, > 0 and <= long.MaxValue and var timeMs, ..]
+            ? (long)timeMs - node.Clock.WallUnixMs
+            : null;
+        _reports[peer] = new Report(problem, IsDiskFull: numbers is [_, 1, ..], offsetMs, applied, nowMicroseconds / 1000);
         return true;
     }
 
@@ -82,7 +88,8 @@ internal sealed class HealthReports(NodeShared node)
         _sent = (problem, nowMs);
         Log(node.Self, problem, nowMs);
         using var report = new PooledBuffer();
-        NodeMessageCodec.Write(report, NodeMessageKind.Health, (ulong)problem, node.IsDiskFull ? 1UL : 0UL);
+        ulong timeMs = (ulong)(ClockWatch.LeaderTimeMs(loop) ?? 0);
+        NodeMessageCodec.Write(report, NodeMessageKind.Health, (ulong)problem, node.IsDiskFull ? 1UL : 0UL, timeMs);
         foreach (ShardReplica shard in loop.Shards)
         {
             BinaryPrimitives.WriteInt64LittleEndian(report.GetSpan(sizeof(long)), shard.Link.AppliedIndex.Value);
@@ -120,5 +127,5 @@ internal sealed class HealthReports(NodeShared node)
 
     private string NameOf(NodeId id) => id == node.Self ? $"node {id} (this node)" : $"node {id}";
 
-    private sealed record Report(NodeProblem Problem, bool IsDiskFull, LogIndex[] Applied, long AtMs);
+    private sealed record Report(NodeProblem Problem, bool IsDiskFull, long? TimeOffsetMs, LogIndex[] Applied, long AtMs);
 }

@@ -91,8 +91,8 @@ internal enum NodeMessageKind : byte
     UpgradePollReply = 19,
 
     /// <summary>
-    /// To all peers, periodically. Payload: the <see cref="NodeProblem"/> u64, disk full u64 (optional), then each shard's
-    /// applied index i64.
+    /// To all peers, periodically. Payload: the <see cref="NodeProblem"/> u64, disk full u64 (optional), a leader's cluster
+    /// time in Unix ms u64 or else 0 (optional), then each shard's applied index i64.
     /// </summary>
     Health = 20,
 

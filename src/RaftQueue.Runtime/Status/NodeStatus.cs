@@ -19,6 +19,9 @@ public sealed record NodeStatus(
     /// <summary>The number of nodes that this node rejects because their cluster was founded separately.</summary>
     public int OtherClusterNodes => Warnings.Count(static warning => warning.Code == ClusterIdentity.WarningCode);
 
+    /// <summary>How far cluster time is ahead of this node's wall clock. Negative if it is behind.</summary>
+    public long ClusterTimeOffsetMs { get; init; }
+
     /// <summary>
     /// The cluster version that this node has applied in every shard, or <see cref="ClusterVersions.None"/> if it has no state.
     /// </summary>

@@ -20,6 +20,7 @@ internal static class StatusReader
         {
             IsDiskFull = node.IsDiskFull,
             Warnings = parts.Replica.Configuration.Warnings,
+            ClusterTimeOffsetMs = parts.Replica.Configuration.Clock.OffsetMs,
             ClusterVersion = parts.Applies.Min(static shard => shard.Link.Applied.ClusterVersion),
             MaxClusterVersion = node.Options.MaxClusterVersion,
         };

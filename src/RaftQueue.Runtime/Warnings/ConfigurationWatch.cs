@@ -6,7 +6,7 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Finds addresses and settings that do not have the intended effect. Nodes exchange their settings and failed probes, so that
+/// Finds addresses, settings and clocks that do not have the intended effect. Nodes exchange their settings and findings, so that
 /// each derives the same warnings about the members that it is connected to. Runs on the replica loop.
 /// </summary>
 internal sealed class ConfigurationWatch(NodeShared node)
@@ -28,6 +28,8 @@ internal sealed class ConfigurationWatch(NodeShared node)
     public FailedProbes Probes { get; } = new();
 
     public StateLimits StateLimits { get; } = new(node.Options);
+
+    public ClockWatch Clock { get; } = new(node);
 
     /// <summary>The current warnings. Thread-safe.</summary>
     public IReadOnlyList<ClusterWarning> Warnings => _warnings;
@@ -72,6 +74,7 @@ internal sealed class ConfigurationWatch(NodeShared node)
         Publish(
             [
                 .. loop.Identity.Warnings,
+                .. Clock.Warnings(running, ValueAt),
                 .. running
                     .Select(member => ChangedAddress(loop, member) ?? FailedDials(member, running))
                     .OfType<ClusterWarning>(),
@@ -102,6 +105,7 @@ internal sealed class ConfigurationWatch(NodeShared node)
     {
         var report = new Dictionary<string, string>(node.Options.SharedSettings, StringComparer.Ordinal);
         StateLimits.AddTo(report);
+        Clock.AddTo(report, loop);
         if (loop.Identity.FoundingId is not 0 and var foundingId)
             report[FoundingIdName] = $"{foundingId:x16}";
         foreach (MemberInfo member in members)

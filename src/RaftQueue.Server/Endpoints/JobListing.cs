@@ -36,6 +36,7 @@ internal static class JobListing
             Tree = criteria.Tree,
             FindsExternalByKey = !context.Caller.Has(Roles.Read),
         };
+        bool looksUpKey = !criteria.ToFilter().UniqueKey.IsEmpty && !context.Http.Request.Query.ContainsKey("cursor");
         context.ReleaseScratch();
         JobLists lists = context.Services.Lists;
         if (context.MarkRead(await lists.CatchUpAsync(context.Caller, jobQuery, consistency)) is { } undecided)
@@ -43,6 +44,8 @@ internal static class JobListing
         JobPage? page = await lists.ReadAsync(context.Caller, jobQuery, after, limit, context.Http.RequestAborted);
         if (page is null)
             return Outcomes.WithoutState;
+        if (looksUpKey && context.Services.IsStray && page.Next is null && page.Parts.All(static part => part.Jobs.IsEmpty))
+            return Outcomes.Stray;
         return await context.WriteAsync(StatusCodes.Status200OK, (context.Caller, page, fields, after.ScanId), TryWrite);
     }
 

@@ -56,6 +56,12 @@ internal static class NodeMetrics
             "Nodes that this node rejects because they belong to another cluster with the same name."
         );
         meter.CreateObservableGauge(
+            "raftqueue.cluster_time.offset",
+            () => status().ClusterTimeOffsetMs / 1e3,
+            "s",
+            "How far cluster time is ahead of this node's clock. Negative if it is behind."
+        );
+        meter.CreateObservableGauge(
             "raftqueue.loop.longest_turn",
             () => status().Loops.Select(loop => Of("loop", loop.Name, loop.LongestTurnMicroseconds / 1e6)),
             "s",

@@ -234,6 +234,7 @@ internal static class Finishing
         result.State switch
         {
             LeaseVerbState.Ok => null,
+            LeaseVerbState.NotApplied when result.Reason == NotAppliedReason.Stray => SqsError.Stray,
             LeaseVerbState.NotApplied or LeaseVerbState.Unknown => NoLeader,
             _ => result.Rejection == ResultCode.Forbidden ? ForeignHandle : BadHandle,
         };

@@ -128,7 +128,9 @@ public sealed class ClusterIdentityTests
         Restart(cluster, cluster[2], isWiped: false);
         ReplicaLoop replica = cluster[2].Node!.Parts.Replica;
         Handshake founder = new PeerEvents(cluster[2].Node!.Parts.Shared, replica, _ => { }).OurHandshake(default);
-        replica.Post(now => replica.Identity.OtherClusterFound(founder with { Node = cluster[1].Id, ListsTarget = true }, now / 1000));
+        replica.Post(now =>
+            replica.Identity.OtherClusterFound(founder with { Node = cluster[1].Id, ListsTarget = true }, now / 1000)
+        );
         cluster.RunFor(10_000);
         Assert.Equal((true, 1), (cluster[2].Node!.IsReady, cluster[2].Node!.Status().OtherClusterNodes));
     }

@@ -116,6 +116,30 @@ tests:
               summary: Node a1 of cluster a is overloaded and rejects requests.
               runbook: docs/operations/runbooks.md#24-a-node-is-overloaded
 
+  - name: cluster time is a year ahead of one clock, behind another, and within a minute of the third
+    interval: 1m
+    input_series:
+      - series: 'raftqueue_cluster_time_offset_seconds{raftqueue_cluster="a", instance="a1"}'
+        values: 0x2 31536000x3 0x3
+      - series: 'raftqueue_cluster_time_offset_seconds{raftqueue_cluster="a", instance="a2"}'
+        values: 0x2 -61x3 0x3
+      - series: 'raftqueue_cluster_time_offset_seconds{raftqueue_cluster="a", instance="a3"}'
+        values: 59x10
+    alert_rule_test:
+      - { alertname: RaftQueueClusterTimeWrong, eval_time: 3m, exp_alerts: [] }
+      - { alertname: RaftQueueClusterTimeWrong, eval_time: 8m, exp_alerts: [] }
+      - alertname: RaftQueueClusterTimeWrong
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, raftqueue_cluster: a, instance: a1 }
+            exp_annotations:
+              summary: The time of cluster a is over a minute from the clock of node a1.
+              runbook: docs/operations/runbooks.md#26-cluster-time-is-wrong
+          - exp_labels: { severity: critical, raftqueue_cluster: a, instance: a2 }
+            exp_annotations:
+              summary: The time of cluster a is over a minute from the clock of node a2.
+              runbook: docs/operations/runbooks.md#26-cluster-time-is-wrong
+
   - name: a node finds peers of another cluster
     interval: 1m
     input_series:

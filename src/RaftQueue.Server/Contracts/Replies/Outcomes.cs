@@ -38,6 +38,9 @@ internal static class Outcomes
     public static Problem WithoutState =>
         Busy("This node has no state yet, or is recovering its state from the other nodes. Try another node.");
 
+    public static Problem Stray =>
+        NoLeader("This node belongs to another cluster than its peers; nothing was applied. Try another node.");
+
     public static Problem NotApplied(NotAppliedReason reason) =>
         reason switch
         {
@@ -45,9 +48,7 @@ internal static class Outcomes
             NotAppliedReason.Stalled => NoLeader(
                 "This node is stalled and cannot follow the leader; nothing was applied. Try another node."
             ),
-            NotAppliedReason.Stray => NoLeader(
-                "This node belongs to another cluster than its peers; nothing was applied. Try another node."
-            ),
+            NotAppliedReason.Stray => Stray,
             NotAppliedReason.DiskFull => Busy(
                 "The disk is full. New work is rejected until space is available; "
                     + "existing jobs can be finished while reserved space remains. Free some space, or delete jobs."

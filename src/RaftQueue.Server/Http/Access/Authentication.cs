@@ -49,6 +49,14 @@ internal static class Authentication
         if (!server.RequiresToken)
             return CheckHost(http.Request, server);
         Caller? caller = Find(http, server, protocol);
+        // The real cluster may know the token. A browser still gets its 401, so that an operator can sign in with the AdminToken.
+        bool mayBeTokenOfRealCluster = server.Node.IsStray && TokenSecret.IsWellFormed(protocol.TokenOf(http.Request));
+        if (caller is null && mayBeTokenOfRealCluster && policy.Roles != Roles.None)
+        {
+            http.Response.Headers.Connection = "close";
+            return Outcomes.Stray;
+        }
+
         // A token that was just created through another node is valid before this node has applied it.
         if (caller is null && mayAskLeader)
         {

@@ -33,7 +33,7 @@ internal sealed class OutboxHealthCheck(DbDataSource database, string? schema) :
                 ? HealthCheckResult.Degraded($"The oldest row in the outbox has been waiting for {lag.Value.TotalSeconds:0} s.")
                 : HealthCheckResult.Healthy();
         }
-        catch (Exception exception) when (OutboxRelay.IsDatabaseFailure(exception))
+        catch (Exception exception) when (RelayDatabase.IsFailure(exception))
         {
             return new HealthCheckResult(
                 context.Registration.FailureStatus,

@@ -1,5 +1,4 @@
 using System.Data.Common;
-using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using RaftQueue.Client;
 
@@ -14,7 +13,7 @@ namespace RaftQueue.Outbox;
 /// <param name="database">A PostgreSQL, MariaDB or MySQL database with the tables of <see cref="OutboxSchema"/>.</param>
 /// <param name="client">A client for the cluster.</param>
 /// <param name="logger">
-/// Receives one message when the database, the cluster or a queue becomes unavailable, and one when it recovers.
+/// Receives one message for each cause that makes the database, the cluster or a queue unavailable, and one when it recovers.
 /// </param>
 /// <param name="schema">The database schema that contains the tables, or null for the connection's default.</param>
 public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, ILogger logger, string? schema = null)
@@ -28,6 +27,7 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
     private const int MaxStandbyChecks = 10;
 
     private readonly string _holder = $"{Environment.MachineName} {Environment.ProcessId} {Guid.NewGuid()}";
+    private readonly RelayDatabase _database = new(database, schema);
     private readonly RelayLog _log = new(logger);
     private readonly LeaseDuration _leaseDuration = new();
     private bool _mayHoldLease;
@@ -50,9 +50,6 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
         if (!await RunAsync(drains: true, CancellationToken.None, stoppingToken).ConfigureAwait(false))
             throw new OperationCanceledException(stoppingToken);
     }
-
-    internal static bool IsDatabaseFailure(Exception exception) =>
-        exception is DbException or IOException or SocketException or TimeoutException;
 
     /// <summary>Returns true if the relay ended because its work was complete.</summary>
     /// <param name="finish">Asks the relay to send the rows that are committed by now, if it can, and then to end.</param>
@@ -98,37 +95,42 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
     {
         try
         {
-            await using DbConnection connection = await database.OpenConnectionAsync(run.Stop).ConfigureAwait(false);
-            SqlDialect dialect = await SqlDialect.DetectAsync(connection, schema, run.Stop).ConfigureAwait(false);
-            var table = new OutboxTable(connection, dialect);
-            var held = new HeldRows(connection, dialect);
-            using var lease = new RelayLease(connection, dialect, _holder, _leaseDuration);
-            _mayHoldLease = true; // the statement can take effect even if the call fails
-            if (await lease.TryAcquireAsync(run.Abort).ConfigureAwait(false))
-            {
-                _log.Standby(false);
-                if (await new ActiveRelay(client, table, held, lease, _log, run).RunAsync().ConfigureAwait(false))
-                {
-                    if (run.Drains)
-                        await ThrowIfHeldAsync(held, run.Stop).ConfigureAwait(false);
-                    return true;
-                }
-            }
-
-            _mayHoldLease = false;
-            _log.Recovered(RelayLog.Database);
-            _log.Standby(true);
-            return run.Drains && await IsDrainedByOtherRelayAsync(table, held, run.Stop).ConfigureAwait(false);
+            return await _database
+                .UseAsync((connection, dialect) => RelayAsync(connection, dialect, run), run.Stop)
+                .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (run.Stop.IsCancellationRequested)
         {
             return false;
         }
-        catch (Exception exception) when (IsDatabaseFailure(exception) && !(run.Drains && NeedsOperator(exception)))
+        catch (Exception exception) when (RelayDatabase.IsFailure(exception) && !(run.Drains && NeedsOperator(exception)))
         {
-            _log.Failed(RelayLog.Database, exception.Message);
+            _log.Failed(RelayLog.Database, RelayDatabase.Describe(exception));
             return false;
         }
+    }
+
+    private async Task<bool> RelayAsync(DbConnection connection, SqlDialect dialect, RelayRun run)
+    {
+        var table = new OutboxTable(connection, dialect);
+        var held = new HeldRows(connection, dialect);
+        using var lease = new RelayLease(connection, dialect, _holder, _leaseDuration);
+        _mayHoldLease = true; // the statement can take effect even if the call fails
+        if (await lease.TryAcquireAsync(run.Abort).ConfigureAwait(false))
+        {
+            _log.Standby(false);
+            if (await new ActiveRelay(client, table, held, lease, _log, run).RunAsync().ConfigureAwait(false))
+            {
+                if (run.Drains)
+                    await ThrowIfHeldAsync(held, run.Stop).ConfigureAwait(false);
+                return true;
+            }
+        }
+
+        _mayHoldLease = false;
+        _log.Recovered(RelayLog.Database);
+        _log.Standby(true);
+        return run.Drains && await IsDrainedByOtherRelayAsync(table, held, run.Stop).ConfigureAwait(false);
     }
 
     private async Task<bool> IsDrainedByOtherRelayAsync(OutboxTable table, HeldRows held, CancellationToken cancellationToken)
@@ -147,14 +149,17 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
         using var timeout = new CancellationTokenSource(ShutdownGracePeriod);
         try
         {
-            await using DbConnection connection = await database.OpenConnectionAsync(timeout.Token).ConfigureAwait(false);
-            SqlDialect dialect = await SqlDialect.DetectAsync(connection, schema, timeout.Token).ConfigureAwait(false);
-            using var lease = new RelayLease(connection, dialect, _holder, _leaseDuration);
-            await lease.ReleaseAsync(timeout.Token).ConfigureAwait(false);
+            await _database.UseAsync(ReleaseAsync, timeout.Token).ConfigureAwait(false);
         }
-        catch (Exception exception) when (exception is OperationCanceledException || IsDatabaseFailure(exception))
+        catch (Exception exception) when (exception is OperationCanceledException || RelayDatabase.IsFailure(exception))
         {
-            _log.LeaseNotReleased(exception.Message);
+            _log.LeaseNotReleased(RelayDatabase.Describe(exception));
+        }
+
+        async Task<bool> ReleaseAsync(DbConnection connection, SqlDialect dialect)
+        {
+            using var lease = new RelayLease(connection, dialect, _holder, _leaseDuration);
+            return await lease.ReleaseAsync(timeout.Token).ConfigureAwait(false);
         }
     }
 }

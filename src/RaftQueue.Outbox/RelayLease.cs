@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Diagnostics;
+using System.Runtime.ExceptionServices;
 
 namespace RaftQueue.Outbox;
 
@@ -17,6 +18,7 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
     /// <summary>Serializes the use of the connection, because the lease is checked for several queues concurrently.</summary>
     private readonly SemaphoreSlim _gate = new(1);
     private long _renewedAt;
+    private ExceptionDispatchInfo? _failure;
 
     private string Expiry => $"{dialect.Now} + interval '{duration.Seconds}' second";
 
@@ -49,6 +51,8 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
         await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
+            // The concurrent callers of a failed check would otherwise report a closed connection instead of the cause.
+            _failure?.Throw();
             if (Stopwatch.GetElapsedTime(_renewedAt) < RenewalInterval)
             {
                 await using DbCommand command = Command($"select 1 from {dialect.Lease} where {OurRow}");
@@ -57,10 +61,16 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
 
             long previous = _renewedAt;
             _renewedAt = Stopwatch.GetTimestamp();
+            await RelayDatabase.LeaveIfReadOnlyAsync(connection, dialect, cancellationToken).ConfigureAwait(false);
             string renew = $"update {dialect.Lease} set expires_at = {Expiry} where {OurRow}";
             bool isKept = await TryWriteAsync(renew, cancellationToken).ConfigureAwait(false);
             duration.Observe(Stopwatch.GetElapsedTime(previous), Environment.TickCount64);
             return isKept;
+        }
+        catch (Exception exception)
+        {
+            _failure ??= ExceptionDispatchInfo.Capture(exception);
+            throw;
         }
         finally
         {
@@ -76,7 +86,7 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
     }
 
     /// <summary>Expires the lease if this relay holds it, so that another relay can take over immediately.</summary>
-    public Task ReleaseAsync(CancellationToken cancellationToken) =>
+    public Task<bool> ReleaseAsync(CancellationToken cancellationToken) =>
         TryWriteAsync($"update {dialect.Lease} set expires_at = {dialect.Now} where {OurRow}", cancellationToken);
 
     private async Task<bool> TryWriteAsync(string text, CancellationToken cancellationToken)

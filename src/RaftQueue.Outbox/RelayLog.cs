@@ -27,7 +27,7 @@ internal sealed class RelayLog(ILogger logger)
         "The number of rows that the cluster rejected."
     );
 
-    private readonly HashSet<string> _failed = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, HashSet<string>> _causes = new(StringComparer.Ordinal);
     private bool? _isStandby;
     private TimeSpan? _lag;
     private long _lagLoggedAt;
@@ -48,16 +48,20 @@ internal sealed class RelayLog(ILogger logger)
     public void LeaseNotReleased(string reason) =>
         logger.LogWarning("The relay's lease was not released, so another relay must wait until it expires: {Reason}", reason);
 
-    /// <summary>Logs a warning that a resource that the relay needs is unavailable, once per outage.</summary>
+    /// <summary>Logs a warning that a resource that the relay needs is unavailable, once for each cause of an outage.</summary>
     public void Failed(string what, string reason)
     {
-        if (_failed.Add(what))
+        // Ports, durations and counts differ between the attempts.
+        string cause = string.Concat(reason.Where(letter => !char.IsAsciiDigit(letter)));
+        if (_causes.TryAdd(what, new(StringComparer.Ordinal) { cause }))
             logger.LogWarning("{Resource} cannot be used; retrying: {Reason}", what, reason);
+        else if (_causes[what].Add(cause))
+            logger.LogWarning("{Resource} still cannot be used: {Reason}", what, reason);
     }
 
     public void Recovered(string what)
     {
-        if (_failed.Remove(what))
+        if (_causes.Remove(what))
             logger.LogInformation("{Resource} can be used again.", what);
     }
 

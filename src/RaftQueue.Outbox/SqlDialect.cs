@@ -44,6 +44,12 @@ internal sealed record SqlDialect(string Now, string RowAgeSeconds, string Inser
     /// <summary>The order in which the <c>hold</c> index yields rows that have the same hold, without a sort.</summary>
     public string HoldOrder => IsMySql ? "id" : "hold, id";
 
+    /// <summary>A condition that holds on a replica, also for a MySQL user who may write there. Aurora sets InnoDB's flag.</summary>
+    public string IsReadOnly => IsMySql ? "@@read_only or @@innodb_read_only" : "current_setting('transaction_read_only') = 'on'";
+
+    /// <summary>A statement that ends its own session, which needs no privilege.</summary>
+    public string EndSession => IsMySql ? "kill connection_id()" : "select pg_terminate_backend(pg_backend_pid())";
+
     private bool IsMySql => Quote == MySql.Quote;
 
     public static async Task<SqlDialect> DetectAsync(DbConnection connection, string? schema, CancellationToken cancellationToken)

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Runtime.InteropServices;
 using System.Text.RegularExpressions;
 using MySqlConnector;
 using Npgsql;
@@ -30,9 +31,8 @@ internal static partial class DatabaseAddress
             throw InvalidAddress();
         return uri.Scheme switch
         {
-            // The relay has no session state to reset, and behind a pooler, DISCARD ALL would reset another client's session.
             "postgres" or "postgresql" => new NpgsqlSlimDataSourceBuilder(
-                Fill(new NpgsqlConnectionStringBuilder { NoResetOnClose = true }, uri, "Host", "Username").ConnectionString
+                Fill(PostgreSqlDefaults(), uri, "Host", "Username").ConnectionString
             )
                 .EnableTransportSecurity()
                 .EnableIntegratedSecurity()
@@ -46,6 +46,20 @@ internal static partial class DatabaseAddress
 
     /// <summary>Removes the credentials from any URLs in a message that may echo the user's input.</summary>
     public static string WithoutPasswords(string text) => Password().Replace(text, "://…@");
+
+    private static NpgsqlConnectionStringBuilder PostgreSqlDefaults()
+    {
+        // The relay has no session state to reset, and behind a pooler, DISCARD ALL would reset another client's session.
+        var defaults = new NpgsqlConnectionStringBuilder { NoResetOnClose = true };
+        // Npgsql tries GSS encryption first, and .NET prints an error if it cannot load the Kerberos library for that.
+        if (
+            OperatingSystem.IsLinux()
+            && Environment.GetEnvironmentVariable("PGGSSENCMODE") is null
+            && !NativeLibrary.TryLoad("libgssapi_krb5.so.2", out _)
+        )
+            defaults.GssEncryptionMode = GssEncryptionMode.Disable;
+        return defaults;
+    }
 
     private static T Fill<T>(T builder, Uri uri, string host, string user)
         where T : DbConnectionStringBuilder

@@ -7,7 +7,7 @@ using RaftQueue.Client;
 using RaftQueue.Orders;
 
 // A sample shop that enqueues a job for each order. Usage:
-//   Orders write|relay|check|test-queue|measure CONNECTION-STRING SERVERS [STOP-FILE SEED, or ROWS]
+//   Orders write|relay|busy-relay|check|test-queue|measure CONNECTION-STRING SERVERS [STOP-FILE SEED, or ROWS]
 //   Orders health|start|stop|schema|tracing CONNECTION-STRING SERVERS
 // Uses PostgreSQL if the connection string starts with "Host=", and MariaDB otherwise.
 string connection = args[1];
@@ -20,9 +20,11 @@ switch (args[0])
     case "write":
         await new Writer(database, isPostgreSql ? connection : null, client).RunAsync(args[3], int.Parse(args[4]));
         return 0;
-    case "relay":
+    case "relay" or "busy-relay":
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Services.AddRaftQueue(servers).AddRaftQueueOutbox(_ => database);
+        if (args[0] == "busy-relay")
+            builder.Services.AddHostedService(_ => new Readers(database));
         await builder.Build().RunAsync();
         return 0;
     case "check":

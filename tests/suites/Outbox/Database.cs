@@ -3,34 +3,32 @@ using CliWrap;
 namespace RaftQueue.Suites.Outbox;
 
 /// <summary>A private database server on loopback, which the tests of one class share.</summary>
-public sealed class Database : Sandbox
+public sealed partial class Database : Sandbox
 {
-    private readonly int _port = Scratch.FreePorts(2);
     private string[] _launch = [];
     private ChildProcess? _server;
+
+    public int Port { get; } = Scratch.FreePorts(2);
 
     public bool IsPostgres { get; private set; }
 
     /// <summary>The name of the SQL dialect, and of the server's system user.</summary>
     public string Dialect => IsPostgres ? "postgres" : "mysql";
 
-    public string Url => $"{Dialect}://shop:s3cret@127.0.0.1:{_port}/{(IsPostgres ? "postgres" : "test")}";
+    public string Url => UrlAt(Port);
 
     /// <summary>A database of PgBouncer whose clients all share one server connection.</summary>
-    public string SingleConnectionUrl => $"postgres://shop@127.0.0.1:{_port + 1}/single";
+    public string SingleConnectionUrl => $"postgres://shop@127.0.0.1:{Port + 1}/single";
 
     /// <summary>The application reaches PostgreSQL through PgBouncer in transaction mode.</summary>
-    public string ConnectionString =>
-        IsPostgres
-            ? $"Host=127.0.0.1;Port={_port + 1};Username=shop;Database=postgres;No Reset On Close=true"
-            : $"Server=127.0.0.1;Port={_port};User ID=shop;Password=s3cret;Database=test";
+    public string ConnectionString => ConnectionStringAt(IsPostgres ? Port + 1 : Port);
 
     /// <summary>A command that executes each statement of its standard input as it arrives.</summary>
     public string[] Client =>
         (
             IsPostgres
                 ? $"{PostgresPrograms}/psql -qAt -v ON_ERROR_STOP=1 {Url}"
-                : $"mariadb --no-defaults -nN -h 127.0.0.1 -P {_port} -u root -D test"
+                : $"mariadb --no-defaults -nN -h 127.0.0.1 -P {Port} -u root -D test"
         ).Split(' ');
 
     private static string PostgresPrograms =>
@@ -40,6 +38,13 @@ public sealed class Database : Sandbox
     private string[] AsUser => Has("root") ? ["setpriv", "--reuid", Dialect, "--regid", Dialect, "--init-groups"] : [];
 
     private string Data => Scratch.Path("data");
+
+    public string UrlAt(int port) => $"{Dialect}://shop:s3cret@127.0.0.1:{port}/{(IsPostgres ? "postgres" : "test")}";
+
+    public string ConnectionStringAt(int port) =>
+        IsPostgres
+            ? $"Host=127.0.0.1;Port={port};Username=shop;Database=postgres;No Reset On Close=true"
+            : $"Server=127.0.0.1;Port={port};User ID=shop;Password=s3cret;Database=test";
 
     /// <summary>Starts the server unless it is running, and empties the database.</summary>
     /// <param name="server">"postgres", "mariadb", or a MySQL package of conda-forge.</param>
@@ -62,6 +67,23 @@ public sealed class Database : Sandbox
 
     public void Kill() => _server!.Stop("KILL");
 
+    /// <summary>Ends the sessions of all clients, as an administrator would.</summary>
+    public void EndSessions()
+    {
+        if (IsPostgres)
+        {
+            Query(
+                "select pg_terminate_backend(pid) from pg_stat_activity "
+                    + "where backend_type = 'client backend' and pid <> pg_backend_pid()"
+            );
+        }
+        else
+        {
+            // A session may have ended meanwhile.
+            TryQuery(Query("select concat('kill ', id, ';') from information_schema.processlist where user = 'shop'") + "do 0");
+        }
+    }
+
     // A new server exits while a process of its killed predecessor still holds the data files.
     public void EnsureRunning() =>
         Eventually(() =>
@@ -70,6 +92,24 @@ public sealed class Database : Sandbox
                 _server = Start($"{AsUser} {_launch}");
             Assert.True(TryQuery("select 1") == 0, $"The database does not respond.\n{_server}");
         });
+
+    public void StartPgBouncer(int port, int serverPort)
+    {
+        string settings = $"""
+            [databases]
+            postgres = host=127.0.0.1 port={serverPort} user=shop
+            single = host=127.0.0.1 port={serverPort} user=shop dbname=postgres pool_size=1
+            [pgbouncer]
+            listen_addr = 127.0.0.1
+            listen_port = {port}
+            unix_socket_dir =
+            auth_type = any
+            pool_mode = transaction
+            server_round_robin = 1
+            server_login_retry = 0.2
+            """;
+        Start($"{AsUser} /usr/sbin/pgbouncer {Write($"pgbouncer-{port}.ini", settings)}");
+    }
 
     public override void Dispose()
     {
@@ -89,15 +129,15 @@ public sealed class Database : Sandbox
         [
             "--no-defaults",
             $"--datadir={Data}",
-            $"--port={_port}",
+            $"--port={Port}",
             "--bind-address=127.0.0.1",
             $"--socket={Data}/socket",
         ];
         if (IsPostgres)
         {
             Run($"{AsUser} {PostgresPrograms}/initdb -D {Data} -A trust -U shop");
-            _launch = [$"{PostgresPrograms}/postgres", "-D", Data, "-p", $"{_port}", "-h", "127.0.0.1", "-k", ""];
-            StartPgBouncer();
+            _launch = [$"{PostgresPrograms}/postgres", "-D", Data, "-p", $"{Port}", "-h", "127.0.0.1", "-k", ""];
+            StartPgBouncer(Port + 1, Port);
         }
         else if (server == "mariadb")
         {
@@ -118,23 +158,5 @@ public sealed class Database : Sandbox
                 $"--init-file={Write("init.sql", "create database if not exists test;\n")}",
             ];
         }
-    }
-
-    private void StartPgBouncer()
-    {
-        string settings = $"""
-            [databases]
-            postgres = host=127.0.0.1 port={_port} user=shop
-            single = host=127.0.0.1 port={_port} user=shop dbname=postgres pool_size=1
-            [pgbouncer]
-            listen_addr = 127.0.0.1
-            listen_port = {_port + 1}
-            unix_socket_dir =
-            auth_type = any
-            pool_mode = transaction
-            server_round_robin = 1
-            server_login_retry = 0.2
-            """;
-        Start($"{AsUser} /usr/sbin/pgbouncer {Write("pgbouncer.ini", settings)}");
     }
 }

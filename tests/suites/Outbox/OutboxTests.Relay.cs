@@ -72,8 +72,39 @@ public abstract partial class OutboxTests
         Eventually(() => AssertPayloads("later", 1, 2));
         Eventually(() => Assert.Equal(1, Logged("The database can be used again")));
         Assert.Equal((1, 0), (Logged("The database cannot be used"), Logged("s3cret")));
+        Assert.Distinct(relay.Log[start..].Split('\n').Where(line => line.Contains("cannot be used", StringComparison.Ordinal)));
 
         int Logged(string text) => relay.Log.AsSpan(start).Count(text);
+    }
+
+    // Such rows are sent one at a time, and each queue checks the lease on the shared connection before every request.
+    [Fact]
+    public void TheRelayOutlastsConnectionsThatEndWhileSeveralQueuesAreSent()
+    {
+        const int Rounds = 8;
+        const int Rows = 60;
+        string[] queues = ["a", "b", "c", "d"];
+        ChildProcess relay = StartActiveRelay();
+        for (int round = 0; round < Rounds; round++)
+        {
+            IEnumerable<string> values =
+                from i in Enumerable.Range(round * Rows, Rows)
+                from queue in queues
+                select $$$"""('{{{queue}}}', '{"payload":{{{i}}},"unique":{"key":"{{{i}}}"}}')""";
+            InsertValues(string.Join(',', values));
+            WaitForJobs((round * Rows) + 1);
+            Database.EndSessions();
+            WaitForJobs((round + 1) * Rows);
+        }
+
+        Eventually(() => Assert.True(RowsLeft == 0 || relay.HasExited));
+        Assert.False(relay.HasExited, $"{relay}");
+        Assert.All(queues, queue => AssertPayloads(queue, Enumerable.Range(0, Rounds * Rows)));
+        // The driver's complaint about the closed connection would hide why it was closed.
+        Assert.DoesNotMatch("not open|must be Open", relay.Log);
+
+        void WaitForJobs(int count) =>
+            Eventually(() => Assert.True(relay.HasExited || (int)Cluster.Call("/v1/queues/d")["enqueuedTotal"]! >= count));
     }
 
     [Fact]

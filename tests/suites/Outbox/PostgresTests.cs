@@ -20,6 +20,24 @@ public sealed class PostgresTests(ITestOutputHelper output, Database database) :
     }
 
     [Fact]
+    public void WithoutKerberosTheRelayPrintsNoErrorAndStillObeysARequirement()
+    {
+        // The loader finds this unusable file before the system's library.
+        string libraries = Path.GetDirectoryName(Write("libgssapi_krb5.so.2", ""))!;
+        Insert("plain", Numbered(1));
+        ChildProcess relay = Start($"LD_LIBRARY_PATH={libraries} raftqueue relay {Database.Url} --drain").AssertExit(0);
+        Assert.DoesNotContain("gssapi", relay.Log, StringComparison.Ordinal);
+        AssertPayloads("plain", 1);
+
+        ChildProcess[] strict =
+        [
+            Start($"LD_LIBRARY_PATH={libraries} PGGSSENCMODE=Require raftqueue relay {Database.Url}"),
+            Start($"LD_LIBRARY_PATH={libraries} raftqueue relay {Database.Url}?GssEncryptionMode=Require"),
+        ];
+        Eventually(() => Assert.All(strict, each => Assert.Matches("cannot be used.*GSS", each.Log)));
+    }
+
+    [Fact]
     public void TheKafkaUseCaseWorksTwiceAsWritten()
     {
         string commands = Markdown.Code("docs/use-cases.md", "sh", "From a database table to Kafka");

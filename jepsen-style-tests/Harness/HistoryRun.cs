@@ -182,7 +182,10 @@ internal sealed class HistoryRun : IDisposable
         if (_archive is null || shards.Count == 0)
             return [];
         _archive.ReadAll();
-        var stored = _cluster.All.ToDictionary(node => node.Id, node => LogFiles.Read(node.DataDirectory, shards.Count, _archive));
+        var stored = _cluster.All.ToDictionary(
+            node => node.Id,
+            node => LogFiles.Read(node.DataDirectory, shards.Count, _archive)
+        );
         var logs = new List<ShardLogs>();
         foreach ((int shard, (long last, ulong hash)) in shards.Index())
         {

@@ -57,8 +57,13 @@ public sealed class JobsService(Node node, AccessService access)
         }
 
         body = node.WithRemoteUsage(shard, body, areParentsLeased.Value, jobs.Queue);
-        using CancellationTokenSource? wait = access.WatchAnonymousWait(caller, WaitsWhenFull(caller, jobs.Queue) ? waitMs : 0, aborted);
-        CommandOutcome outcome = await node.EnqueueAsync(shard, jobs.Queue, body, waitMs, wait?.Token ?? aborted).ConfigureAwait(false);
+        using CancellationTokenSource? wait = access.WatchAnonymousWait(
+            caller,
+            WaitsWhenFull(caller, jobs.Queue) ? waitMs : 0,
+            aborted
+        );
+        CommandOutcome outcome = await node.EnqueueAsync(shard, jobs.Queue, body, waitMs, wait?.Token ?? aborted)
+            .ConfigureAwait(false);
         if (held is not null)
             await _dependencies.EndHoldsAsync(WithoutSubscription(held, shard, outcome)).ConfigureAwait(false);
         if (outcome.Kind == OutcomeKind.NotApplied)
@@ -89,7 +94,8 @@ public sealed class JobsService(Node node, AccessService access)
                 await node.ReadJobAsync(id, withPayload: false, 0, consistency, aborted).ConfigureAwait(false)
             );
         using CancellationTokenSource? wait = access.WatchAnonymousWait(caller, waitMs, aborted);
-        ReadOutcome read = await node.ReadJobAsync(id, withPayload: true, waitMs, consistency, wait?.Token ?? aborted).ConfigureAwait(false);
+        ReadOutcome read = await node.ReadJobAsync(id, withPayload: true, waitMs, consistency, wait?.Token ?? aborted)
+            .ConfigureAwait(false);
         JobAccess.RequireRead(caller, read);
         return read;
     }

@@ -16,7 +16,9 @@ internal sealed class Outage(string system)
         lock (_lock)
         {
             if (_causes.Add(cause))
-                Colored.WriteError($"{system} is {(_causes.Count == 1 ? "not responding; retrying" : "still not responding")}: {why}");
+                Colored.WriteError(
+                    $"{system} is {(_causes.Count == 1 ? "not responding; retrying" : "still not responding")}: {why}"
+                );
         }
     }
 

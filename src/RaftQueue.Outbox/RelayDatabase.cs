@@ -29,7 +29,8 @@ internal sealed class RelayDatabase(DbDataSource source, string? schema)
             await LeaveIfReadOnlyAsync(connection, dialect, cancellationToken).ConfigureAwait(false);
             return await work(connection, dialect).ConfigureAwait(false);
         }
-        catch (Exception exception) when (connection.State != ConnectionState.Open && !IsCancellation(exception, cancellationToken))
+        catch (Exception exception)
+            when (connection.State != ConnectionState.Open && !IsCancellation(exception, cancellationToken))
         {
             ClearMySqlPool(connection);
             if (IsFailure(exception))

@@ -32,7 +32,15 @@ public sealed class InvalidItemTests : IDisposable
     public void SchedulesThatCannotBeComputedAreReportedAndDelayNoOther(string cron, string? zone)
     {
         for (int i = 0; i < 70; i++)
-            Put($"bad-{i}", new PlainSchedule { Cron = cron, TimeZone = zone, Queue = QueueIn(0) });
+            Put(
+                $"bad-{i}",
+                new PlainSchedule
+                {
+                    Cron = cron,
+                    TimeZone = zone,
+                    Queue = QueueIn(0),
+                }
+            );
         Put("good", new PlainSchedule { EveryMs = 60_000, Queue = QueueIn(0) });
         _cluster.RunUntil(() => First.Link.NextDueMs < long.MaxValue, "the good schedule has its timer", ms: 100);
 

@@ -155,7 +155,15 @@ internal sealed class QueueTrial(Network network, RowResult result, bool withTls
 
         _archive = new LogArchive(Cluster);
         _archive.Follow();
-        History = new HistoryRun(Cluster, _verdict, Result.Folder, Result.Name, Random.Shared.Next(), [Cluster.All, Cluster.All], _archive);
+        History = new HistoryRun(
+            Cluster,
+            _verdict,
+            Result.Folder,
+            Result.Name,
+            Random.Shared.Next(),
+            [Cluster.All, Cluster.All],
+            _archive
+        );
         Clock.Await("the clients work", () => Applications.All(application => application.HasFinishedJob(start, nodes[0])));
         Clock.Sleep(1);
     }

@@ -32,10 +32,7 @@ internal sealed class Trial : IDisposable
         ];
         Nodes =
         [
-            .. ids.Select(id => new ThrottledNode(scratch, folder, $"{groupPrefix}-{id}", id, endpoints, settings)
-            {
-                Row = row,
-            }),
+            .. ids.Select(id => new ThrottledNode(scratch, folder, $"{groupPrefix}-{id}", id, endpoints, settings) { Row = row }),
         ];
         var trust = new X509ChainPolicy
         {

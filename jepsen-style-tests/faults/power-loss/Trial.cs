@@ -40,7 +40,15 @@ internal sealed class Trial(string program, string directory, Plan plan, Verdict
         ]);
         // A control loses committed entries, so it has no single log, and the responses alone must reveal the loss.
         using LogArchive? archive = plan.Control is null ? new LogArchive(cluster) : null;
-        using var run = new HistoryRun(cluster, verdict, directory, plan.Name, plan.Seed, Enumerable.Repeat(cluster.All, 4), archive);
+        using var run = new HistoryRun(
+            cluster,
+            verdict,
+            directory,
+            plan.Name,
+            plan.Seed,
+            Enumerable.Repeat(cluster.All, 4),
+            archive
+        );
         run.DrainedQueues.Add(Producer.Queue);
         using var producer = new Producer(cluster, run.Calls, plan.Seed);
         var cutter = new Cutter(cluster, disks, producer, plan.FileSystem);

@@ -142,11 +142,17 @@ public sealed class LeaseService(Node node, AccessService access)
     /// <summary>
     /// A request that may not wait still gets the ready jobs. An empty response would make it poll again at once.
     /// </summary>
-    private async ValueTask<CommandOutcome> PollAsync(Caller caller, List<LeaseSegment> segments, long waitMs, CancellationToken aborted)
+    private async ValueTask<CommandOutcome> PollAsync(
+        Caller caller,
+        List<LeaseSegment> segments,
+        long waitMs,
+        CancellationToken aborted
+    )
     {
         bool isDenied = waitMs > 0 && ILongPollAdmission.Current?.TryBeginLongPoll(LongPollKind.Lease) == false;
         using CancellationTokenSource? wait = access.WatchAnonymousWait(caller, waitMs, aborted);
-        CommandOutcome outcome = await node.LeaseAsync(segments, isDenied ? 0 : waitMs, wait?.Token ?? aborted).ConfigureAwait(false);
+        CommandOutcome outcome = await node.LeaseAsync(segments, isDenied ? 0 : waitMs, wait?.Token ?? aborted)
+            .ConfigureAwait(false);
         if (wait is not null && access.HasTokens)
         {
             // The state machine accepts every command without a caller, so it may have granted jobs since the first token.

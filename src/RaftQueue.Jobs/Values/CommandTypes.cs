@@ -71,7 +71,7 @@ public static class CommandTypes
 
     /// <summary>Returns whether the command is one that the leader proposes by itself.</summary>
     public static bool IsInternal(this CommandType type) =>
-            type
+        type
             is CommandType.Settings
                 or CommandType.Tick
                 or CommandType.Checkpoint

@@ -402,7 +402,11 @@ internal sealed class ShardApply
         {
             RevokeGrants(_output.Take(result));
         }
-        else if (result.Code == ResultCode.InvalidCommand && result.Type.IsInternal() && _node.IsFromCurrentBoot(result.RequestNumber))
+        else if (
+            result.Code == ResultCode.InvalidCommand
+            && result.Type.IsInternal()
+            && _node.IsFromCurrentBoot(result.RequestNumber)
+        )
         {
             Replica.RejectedCommands.Add(result.Type);
         }

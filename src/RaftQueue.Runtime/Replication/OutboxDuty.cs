@@ -58,7 +58,11 @@ internal sealed class OutboxDuty(ShardReplica replica, NodeShared node)
         replica.Apply.Post(() =>
         {
             JobStore store = replica.Apply.Store;
-            (List<ShardMessage> messages, byte version, LogIndex index) = (NextBatch(store, setAside), store.ClusterVersion, store.AppliedIndex);
+            (List<ShardMessage> messages, byte version, LogIndex index) = (
+                NextBatch(store, setAside),
+                store.ClusterVersion,
+                store.AppliedIndex
+            );
             replica.Loop.Post(now => Begin(messages, version, index, now));
         });
     }

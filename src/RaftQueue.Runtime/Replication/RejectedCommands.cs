@@ -19,7 +19,9 @@ internal sealed class RejectedCommands(ShardId shard, NodeShared node)
     {
         long now = node.Clock.MonotonicMicroseconds;
         if (!_rejectedAt.TryGetValue(type, out long at) || now - at >= QuietMicroseconds)
-            node.Log.Error($"shard {shard}: the leader's {type} command is invalid, and is retried every second. Report this bug.");
+            node.Log.Error(
+                $"shard {shard}: the leader's {type} command is invalid, and is retried every second. Report this bug."
+            );
         _rejectedAt[type] = now;
     }
 

@@ -66,10 +66,8 @@ internal sealed class OtlpSettings
     {
         if (ReadFlag(Disabled))
             return false;
-        string? exporters = Read(
-            "OTEL_METRICS_EXPORTER",
-            "otlp, prometheus or none",
-            static list => Items(list).All(static name => name is "otlp" or "prometheus" or "none")
+        string? exporters = Read("OTEL_METRICS_EXPORTER", "otlp, prometheus or none", static list =>
+            Items(list).All(static name => name is "otlp" or "prometheus" or "none")
         );
         return exporters is null ? Find(NameOf("ENDPOINT")) is not null : Items(exporters).Contains("otlp");
     }

@@ -77,7 +77,8 @@ internal sealed class JsonFields : RequestFields
         int count = 0;
         while (reader.Read())
         {
-            bool isValue = reader.TokenType is not (JsonTokenType.PropertyName or JsonTokenType.EndObject or JsonTokenType.EndArray);
+            bool isValue =
+                reader.TokenType is not (JsonTokenType.PropertyName or JsonTokenType.EndObject or JsonTokenType.EndArray);
             if (isValue && ++count > MaxValues)
                 throw new SqsException(SqsError.Invalid($"The request has more than {MaxValues} values. Send smaller batches."));
         }

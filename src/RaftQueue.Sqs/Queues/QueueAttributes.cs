@@ -67,7 +67,11 @@ internal static class QueueAttributes
             // Some values are JSON, which takes many times its size when it is parsed.
             if (value.Length > MaxValueLength)
                 throw new SqsException(
-                    new SqsError(400, "InvalidAttributeValue", $"An attribute's value can have at most {MaxValueLength} characters.")
+                    new SqsError(
+                        400,
+                        "InvalidAttributeValue",
+                        $"An attribute's value can have at most {MaxValueLength} characters."
+                    )
                 );
             switch (name)
             {

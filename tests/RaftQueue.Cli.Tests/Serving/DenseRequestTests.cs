@@ -21,12 +21,14 @@ public sealed class DenseRequestTests : IAsyncLifetime, IDisposable
     {
         _http.BaseAddress = new Uri($"http://127.0.0.1:{_port}");
         string config = UsageTests.Config(_scratch, "dense", _port, settings => settings["Faktory"] = $"127.0.0.1:{_port + 2}");
-        _node = Run.Start(new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "10000000" }, "serve", "--config", config);
-        _ = _node.StandardOutput.ReadToEndAsync();
-        await Run.UntilAsync(
-            "the node is ready",
-            async () => (await Run.ToEndAsync("health", $"{_http.BaseAddress}")).Code == 0
+        _node = Run.Start(
+            new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "10000000" },
+            "serve",
+            "--config",
+            config
         );
+        _ = _node.StandardOutput.ReadToEndAsync();
+        await Run.UntilAsync("the node is ready", async () => (await Run.ToEndAsync("health", $"{_http.BaseAddress}")).Code == 0);
     }
 
     public Task DisposeAsync() => Task.CompletedTask;

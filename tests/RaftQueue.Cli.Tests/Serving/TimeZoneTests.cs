@@ -94,7 +94,9 @@ public sealed class TimeZoneTests : IAsyncLifetime, IDisposable
     }
 
     private async Task CompileAsync(string source) =>
-        (await Run.ShellAsync(new Dictionary<string, string>(), $"{source} | /usr/sbin/zic -b slim -d '{_zones.Directory}' -")).Ok();
+        (
+            await Run.ShellAsync(new Dictionary<string, string>(), $"{source} | /usr/sbin/zic -b slim -d '{_zones.Directory}' -")
+        ).Ok();
 
     private Task<Run.Result> TrySetAsync(string name, string cron, string zone) =>
         _node.CommandAsync("schedules", "set", name, "--queue", "reports", "--cron", cron, "--time-zone", zone);

@@ -64,7 +64,9 @@ public sealed class ClockChangeTests : IDisposable
             foreach (Change change in ChangesOf(name, directory, firstYear))
             {
                 changes += change.BeforeMs == change.AfterMs ? 0 : 1;
-                differences.AddRange(Schedules.Where(each => !Agrees(each, zone, change)).Select(each => $"{name} {each.Cron} {change}"));
+                differences.AddRange(
+                    Schedules.Where(each => !Agrees(each, zone, change)).Select(each => $"{name} {each.Cron} {change}")
+                );
             }
         }
 
@@ -88,7 +90,8 @@ public sealed class ClockChangeTests : IDisposable
             offsetMs = newMs;
         }
 
-        static long DayOf(string date) => DateTimeOffset.Parse($"{date}T00:00Z", CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
+        static long DayOf(string date) =>
+            DateTimeOffset.Parse($"{date}T00:00Z", CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
 
         static long MillisecondsOf(string time) => (long)TimeSpan.Parse(time, CultureInfo.InvariantCulture).TotalMilliseconds;
     }

@@ -123,8 +123,7 @@ public sealed class CronTests
     }
 
     [Fact]
-    public void SixFieldsBeginWithTheSecond() =>
-        Assert.Equal(1_010_000, Parse("*/10 * * * * *", ZoneRules.Utc).Next(1_000_000));
+    public void SixFieldsBeginWithTheSecond() => Assert.Equal(1_010_000, Parse("*/10 * * * * *", ZoneRules.Utc).Next(1_000_000));
 
     [Fact]
     public void AnImpossibleDateHasNoOccurrence() => Assert.Null(Parse("0 0 31 2 *", ZoneRules.Utc).Next(0));

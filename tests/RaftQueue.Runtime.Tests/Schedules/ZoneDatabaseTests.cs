@@ -47,7 +47,10 @@ public sealed class ZoneDatabaseTests
     [InlineData("IST-1GMT0,M10.5.0,M3.5.0/1", "2027-01-01T00:00Z", 0, "2027-03-28T01:00Z")]
     [InlineData("EST5EDT,0/0,J365/25", "2027-06-01T00:00Z", -240, "2028-01-01T05:00Z")]
     public void ARuleGivesTheOffsetAndItsEnd(string rule, string time, int offsetMinutes, string until) =>
-        Assert.Equal((offsetMinutes * 60_000, Time(until)), YearlyRule.Parse(Encoding.ASCII.GetBytes(rule))!.OffsetAt(Time(time)));
+        Assert.Equal(
+            (offsetMinutes * 60_000, Time(until)),
+            YearlyRule.Parse(Encoding.ASCII.GetBytes(rule))!.OffsetAt(Time(time))
+        );
 
     [Theory]
     [InlineData("2500-01-03T00:00Z")]

@@ -49,14 +49,20 @@ public sealed class ZoneDatabase(string directory)
     {
         string[] parts = name.Split('/');
         // Without dots and wildcards, a name cannot lead out of the directory or match another name.
-        if (!parts.All(static part => part.Length > 0 && part.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '+' or '-')))
+        if (
+            !parts.All(static part =>
+                part.Length > 0 && part.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '+' or '-')
+            )
+        )
             return null;
         string? path = Path.Join(directory, name);
         if (File.Exists(path))
             return path;
         path = directory;
         foreach (string part in parts)
-            path = Directory.Exists(path) ? Directory.EnumerateFileSystemEntries(path, part, IgnoringCase).FirstOrDefault() : null;
+            path = Directory.Exists(path)
+                ? Directory.EnumerateFileSystemEntries(path, part, IgnoringCase).FirstOrDefault()
+                : null;
         return File.Exists(path) ? path : null;
     }
 }

@@ -68,7 +68,9 @@ internal sealed class CpuShortage(Func<bool> hasWork)
             if (Knob.Contains("log") && Environment.TickCount64 - logged > 250)
             {
                 logged = Environment.TickCount64;
-                Console.Error.WriteLine($"CPU {DateTime.UtcNow:mm:ss.f} {_busyShare:0.00} {_isShort} cores {_cores:0.00} pool {ThreadPool.ThreadCount} {ThreadPool.PendingWorkItemCount}");
+                Console.Error.WriteLine(
+                    $"CPU {DateTime.UtcNow:mm:ss.f} {_busyShare:0.00} {_isShort} cores {_cores:0.00} pool {ThreadPool.ThreadCount} {ThreadPool.PendingWorkItemCount}"
+                );
             }
             if (Volatile.Read(ref _samplesLeft) == 1)
                 (_busyShare, _isShort) = (0, false);

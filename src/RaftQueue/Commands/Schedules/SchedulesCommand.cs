@@ -99,7 +99,8 @@ internal static class SchedulesCommand
                 : schedule.LastError is { Code: "unique_conflict" } duplicate ? $"skipped a duplicate at {Utc(duplicate.At)}"
                 : schedule.LastError is { } error ? $"{error.Code} at {Utc(error.At)}"
                 : "";
-            (string local, string utc) = !IsManual(schedule) && schedule.NextRuns is [var next, ..] ? (Local(next), Utc(next)) : ("", "");
+            (string local, string utc) =
+                !IsManual(schedule) && schedule.NextRuns is [var next, ..] ? (Local(next), Utc(next)) : ("", "");
             table.Add(schedule.Name, When(schedule), schedule.Queue, local, utc, remark);
         }
 
@@ -119,7 +120,9 @@ internal static class SchedulesCommand
         if (schedule.LastJob is not null)
             Console.Out.WriteLine($"last job: {schedule.LastJob}");
         if (schedule.LastError is { } error)
-            Console.Out.WriteLine($"{(error.Code == "cannot_advance" ? "error:   " : "rejected:")} {Times(error.At)}, {error.Code}: {error.Detail}");
+            Console.Out.WriteLine(
+                $"{(error.Code == "cannot_advance" ? "error:   " : "rejected:")} {Times(error.At)}, {error.Code}: {error.Detail}"
+            );
         foreach (DateTimeOffset next in IsManual(schedule) ? [] : schedule.NextRuns)
             Console.Out.WriteLine($"next:     {Times(next)}");
     }

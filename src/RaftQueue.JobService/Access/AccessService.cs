@@ -17,7 +17,6 @@ public sealed class AccessService(Node node)
 
     private volatile TokenDirectory? _directory;
     private volatile bool _hasCaughtUp;
-    private CancellationTokenSource _anonymousWaits = new();
 
     /// <summary>Whether this node's state has an access token, even an expired one, and so rejects anonymous clients.</summary>
     public bool HasTokens => node.AccessTokens.Tokens.Count > 0;
@@ -64,9 +63,6 @@ public sealed class AccessService(Node node)
             throw AccessDeniedException.MissingAdminToken();
     }
 
-    /// <summary>Ends the current waits of anonymous callers. Call this regularly while <see cref="HasTokens"/> is true.</summary>
-    public void EndAnonymousWaits() => Interlocked.Exchange(ref _anonymousWaits, new CancellationTokenSource()).Cancel();
-
     /// <summary>
     /// Waits until this node knows of every token change that has completed. Returns false if there is no leader.
     /// </summary>
@@ -112,15 +108,6 @@ public sealed class AccessService(Node node)
             caller.Require(policy.Roles);
         return true;
     }
-
-    /// <summary>
-    /// Returns a source that <paramref name="aborted"/> and <see cref="EndAnonymousWaits"/> cancel, or null if the request is not
-    /// an anonymous wait. The state machine ends only the waits of revoked tokens.
-    /// </summary>
-    internal CancellationTokenSource? WatchAnonymousWait(Caller caller, long waitMs, CancellationToken aborted) =>
-        caller.IsAnonymous && waitMs > 0
-            ? CancellationTokenSource.CreateLinkedTokenSource(aborted, Volatile.Read(ref _anonymousWaits).Token)
-            : null;
 
     /// <summary>Returns when this node last saw a secret, in Unix ms, or 0.</summary>
     internal long LastUsedAtMs(ulong id) => Directory.Find(id)?.LastUsedAtMs ?? 0;

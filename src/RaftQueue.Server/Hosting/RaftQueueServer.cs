@@ -34,7 +34,7 @@ public static class RaftQueueServer
         {
             IConfiguration configuration = ConfigurationSources.Build(args);
             ServerOptions options = SettingsReader.Read(configuration, memoryLimitMiB: CgroupMemory.ReadLimitMiB());
-            RaftQueueHost host = await RaftQueueHost.StartAsync(options, configuration);
+            RaftQueueHost host = await RaftQueueHost.StartAsync(options with { OwnsThreadPool = true }, configuration);
             return await RunAsync(host, stopRequest);
         }
         catch (Exception exception) when (exception is SettingsException or NodeStartException)

@@ -47,7 +47,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     public RequestLimiter Limiter { get; } =
         new((long)options.HttpLimits.MaxBodiesMiB << 20, options.Limits.BodyBytes, rejections: node.Rejections);
 
-    public NodeAdmission Admission { get; } = new(node, clock, logger);
+    public NodeAdmission Admission { get; } = new(node, clock, logger, options.OwnsThreadPool);
 
     public LongPolls LongPolls { get; } = new(options.HttpLimits.MaxConnections, node.Rejections);
 

@@ -139,6 +139,19 @@ public sealed class AdmissionQueueTests
         Assert.InRange(route.QueueingMs, 1, 250);
     }
 
+    [Fact]
+    public void AFloodThatKeepsCausingElectionsIsLimitedToo()
+    {
+        var route = new SimulatedRoute { FixedCpuShortage = false };
+        for (int period = 0; period < 30; period++)
+        {
+            route.IsReady = period % 3 != 0;
+            route.Run(2_000, (3, "", 1));
+        }
+
+        Assert.InRange(route.QueueingMs, 1, 250);
+    }
+
     [Theory]
     [InlineData(0, true)]
     [InlineData(1_000, false)]

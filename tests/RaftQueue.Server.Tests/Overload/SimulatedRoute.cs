@@ -23,7 +23,7 @@ internal sealed class SimulatedRoute : ILoadSignals
 
     public long SyncMs { get; init; } = 1;
 
-    public bool IsReady => true;
+    public bool IsReady { get; set; } = true;
 
     public bool IsShortOfCpu => FixedCpuShortage ?? _cpuShare > 0.9;
 

@@ -9,7 +9,7 @@ using RaftQueue.Server.Observability;
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>Owns the <see cref="AdmissionQueue"/> of each route, and reports what the node sheds. Thread-safe.</summary>
-internal sealed class NodeAdmission(Node node, IClock clock, ILogger logger) : ILoadSignals
+internal sealed class NodeAdmission(Node node, IClock clock, ILogger logger, bool ownsThreadPool = false) : ILoadSignals
 {
     /// <summary>
     /// An overload is reported until nothing was shed for this long, so that no scrape of the metrics misses it.
@@ -17,7 +17,10 @@ internal sealed class NodeAdmission(Node node, IClock clock, ILogger logger) : I
     private const long ReportedMs = 60_000;
 
     private readonly ConcurrentDictionary<string, AdmissionQueue> _queues = new(StringComparer.OrdinalIgnoreCase);
-    private readonly CpuShortage _cpu = new(() => ThreadPool.PendingWorkItemCount > 0 || node.IsBusy);
+    private readonly CpuShortage _cpu = new(
+        () => ThreadPool.PendingWorkItemCount > 0 || node.IsBusy,
+        ownsThreadPool ? ThreadPoolSize.FitTo : null
+    );
     private long _requestCount;
     private long _offeredCost;
     private long _shedCount;

@@ -14,14 +14,13 @@ namespace RaftQueue.Server.Hosting;
 /// </summary>
 internal sealed class FloodBacklog(Socket listener, ILogger logger) : IDisposable
 {
+    private const int Backlog = 64;
     private const int MaxHosts = 512;
     private const int MinFloodDrops = 8;
     private const long CloseDelayMs = 2_000;
     private const int SocketLevel = 1; // SOL_SOCKET, and two of its options
     private const int ReusePort = 15;
     private const int AttachReusePortProgram = 51;
-
-    private static readonly int Backlog = 32 * Environment.ProcessorCount;
 
     private readonly HashSet<int> _hosts = [];
     private readonly Dictionary<int, int> _drops = [];

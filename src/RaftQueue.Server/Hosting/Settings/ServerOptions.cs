@@ -165,6 +165,9 @@ public sealed record ServerOptions
     /// <summary>Whether the node runs inside an application, without a peer network. It is not a setting.</summary>
     internal bool IsEmbedded { get; init; }
 
+    /// <summary>Whether the node is alone in its process, and so may resize the thread pool. It is not a setting.</summary>
+    internal bool OwnsThreadPool { get; init; }
+
     /// <summary>See <see cref="NodeOptions.Meter"/>. It is not a setting.</summary>
     internal Meter? Meter { get; init; }
 

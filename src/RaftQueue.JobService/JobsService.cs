@@ -57,7 +57,7 @@ public sealed class JobsService(Node node, AccessService access)
         }
 
         body = node.WithRemoteUsage(shard, body, areParentsLeased.Value, jobs.Queue);
-        using CancellationTokenSource? wait = access.WatchAnonymousWait(
+        using CancellationTokenSource? wait = access.AnonymousWaits.Watch(
             caller,
             WaitsWhenFull(caller, jobs.Queue) ? waitMs : 0,
             aborted
@@ -93,7 +93,7 @@ public sealed class JobsService(Node node, AccessService access)
                 caller,
                 await node.ReadJobAsync(id, withPayload: false, 0, consistency, aborted).ConfigureAwait(false)
             );
-        using CancellationTokenSource? wait = access.WatchAnonymousWait(caller, waitMs, aborted);
+        using CancellationTokenSource? wait = access.AnonymousWaits.Watch(caller, waitMs, aborted);
         ReadOutcome read = await node.ReadJobAsync(id, withPayload: true, waitMs, consistency, wait?.Token ?? aborted)
             .ConfigureAwait(false);
         JobAccess.RequireRead(caller, read);

@@ -13,7 +13,9 @@ internal sealed partial class Credentials
     /// <summary>Exceeds the minute between two of librdkafka's reports that a token endpoint responds with 503.</summary>
     private const int GracePeriodMs = 120_000;
 
-    /// <summary>librdkafka requests a token again ten seconds after a failure, so the third rejection in a row is final.</summary>
+    /// <summary>
+    /// librdkafka requests a token again ten seconds after a failure, so the third rejection in a row is final.
+    /// </summary>
     private const int SecretGracePeriodMs = 15_000;
     private const int MaxSecretRetryIntervalMs = 30_000;
 

@@ -87,7 +87,9 @@ internal sealed class RelayDatabase(DbDataSource source, string? schema)
             type.GetMethod("ClearPool")!.Invoke(null, [connection]);
     }
 
-    /// <summary>Connecting can run the application's code, such as a request for an access token, which may throw anything.</summary>
+    /// <summary>
+    /// Connecting can run the application's code, such as a request for an access token, which may throw anything.
+    /// </summary>
     private async Task<DbConnection> OpenAsync(CancellationToken cancellationToken)
     {
         try

@@ -44,7 +44,9 @@ internal sealed record SqlDialect(string Now, string RowAgeSeconds, string Inser
     /// <summary>The order in which the <c>hold</c> index yields rows that have the same hold, without a sort.</summary>
     public string HoldOrder => IsMySql ? "id" : "hold, id";
 
-    /// <summary>A condition that holds on a replica, also for a MySQL user who may write there. Aurora sets InnoDB's flag.</summary>
+    /// <summary>
+    /// A condition that holds on a replica, also for a MySQL user who may write there. Aurora sets InnoDB's flag.
+    /// </summary>
     public string IsReadOnly => IsMySql ? "@@read_only or @@innodb_read_only" : "current_setting('transaction_read_only') = 'on'";
 
     /// <summary>A statement that ends its own session, which needs no privilege.</summary>

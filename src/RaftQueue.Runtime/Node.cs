@@ -84,7 +84,9 @@ public sealed class Node : IAsyncDisposable
     /// <summary>Whether a loop that requests need for more than disk I/O has work.</summary>
     public bool IsBusy => _parts.IsBusy;
 
-    /// <summary>Whether this node is in another cluster than its peers, and so cannot say that something does not exist.</summary>
+    /// <summary>
+    /// Whether this node is in another cluster than its peers, and so cannot say that something does not exist.
+    /// </summary>
     public bool IsStray => _parts.Replica.Identity.IsStray;
 
     /// <summary>How long a write to the log has recently taken, including its sync.</summary>

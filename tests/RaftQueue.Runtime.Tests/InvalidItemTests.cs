@@ -86,7 +86,9 @@ public sealed class InvalidItemTests : IDisposable
         _cluster.RunUntil(() => !First.Store.AwaitsScheduleTimes, "the duty resumes", ms: 1_000);
     }
 
-    /// <summary>No request can produce an invalid message, so it is written to the only replica, before an entry commits it.</summary>
+    /// <summary>
+    /// No request can produce an invalid message, so it is written to the only replica, before an entry commits it.
+    /// </summary>
     private void Send(CommandType type, byte[] content, int count)
     {
         for (int i = 0; i < count; i++)

@@ -53,7 +53,8 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
     {
         Require.That(
             entry.Header.ClusterVersion == ClusterVersions.None || entry.Header.ClusterVersion >= Releases.Previous,
-            $"P18: shard {entry.Header.Shard} starts at version {entry.Header.ClusterVersion}, although every release supports a newer one"
+            $"P18: shard {entry.Header.Shard} starts at version {entry.Header.ClusterVersion}, although "
+                + "every release supports a newer one"
         );
         if (entry.Header.ClusterVersion != ClusterVersions.None)
             _versionEntries.Add(entry);

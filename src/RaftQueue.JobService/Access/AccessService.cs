@@ -24,6 +24,8 @@ public sealed class AccessService(Node node)
     /// <inheritdoc cref="AccessTokenSet.Salt"/>
     public string Salt => node.AccessTokens.Salt;
 
+    public AnonymousWaits AnonymousWaits { get; } = new();
+
     private TokenDirectory Directory
     {
         get

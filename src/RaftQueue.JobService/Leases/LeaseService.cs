@@ -150,7 +150,7 @@ public sealed class LeaseService(Node node, AccessService access)
     )
     {
         bool isDenied = waitMs > 0 && ILongPollAdmission.Current?.TryBeginLongPoll(LongPollKind.Lease) == false;
-        using CancellationTokenSource? wait = access.WatchAnonymousWait(caller, waitMs, aborted);
+        using CancellationTokenSource? wait = access.AnonymousWaits.Watch(caller, waitMs, aborted);
         CommandOutcome outcome = await node.LeaseAsync(segments, isDenied ? 0 : waitMs, wait?.Token ?? aborted)
             .ConfigureAwait(false);
         if (wait is not null && access.HasTokens)

@@ -51,8 +51,8 @@ public sealed class LeaseVerbResults
     internal void Replace(int index, LeaseVerbResult result) => _tokens[index] = result;
 
     /// <summary>
-    /// On a stray node, a lease that seems lost may be the real cluster's. The command has not changed that job, so the worker can
-    /// repeat it on another node.
+    /// On a stray node, a lease that seems lost may be the real cluster's. The command has not changed that job, so the worker
+    /// can repeat it on another node.
     /// </summary>
     internal void RejectLostLeasesAsStray()
     {

@@ -39,7 +39,9 @@ internal sealed class HealthReports(NodeShared node)
     /// <summary>Returns whether a connected peer has reported that its disk is full. Thread-safe.</summary>
     public bool IsDiskFull(NodeId peer) => _reports.GetValueOrDefault(peer) is { IsDiskFull: true };
 
-    /// <summary>Returns how far a leading peer's cluster time was ahead of this node's clock at its last report, or null.</summary>
+    /// <summary>
+    /// Returns how far a leading peer's cluster time was ahead of this node's clock at its last report, or null.
+    /// </summary>
     public long? TimeOffsetMsOf(NodeId peer) => _reports.GetValueOrDefault(peer)?.TimeOffsetMs;
 
     /// <summary>Returns the applied index that a connected peer last reported, or null.</summary>

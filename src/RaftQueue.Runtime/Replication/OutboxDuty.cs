@@ -125,7 +125,8 @@ internal sealed class OutboxDuty(ShardReplica replica, NodeShared node)
         {
             _setAside = _setAside.Add(message.From.Sequence);
             node.Log.Error(
-                $"shard {replica.Shard}: shard {message.To} rejected the {message.Type} message {message.From.Sequence} as invalid. "
+                $"shard {replica.Shard}: shard {message.To} rejected the {message.Type} message {message.From.Sequence} "
+                    + "as invalid. "
                     + "The message is kept, and the next leader sends it again. Report this bug."
             );
             return;

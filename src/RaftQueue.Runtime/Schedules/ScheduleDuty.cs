@@ -59,7 +59,9 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
         }
     }
 
-    /// <summary>Builds a command with the next times of some schedules that are running out of them. Runs on the apply loop.</summary>
+    /// <summary>
+    /// Builds a command with the next times of some schedules that are running out of them. Runs on the apply loop.
+    /// </summary>
     private void Compute(JobStore store, long nowMs, bool isRetry)
     {
         if (isRetry)

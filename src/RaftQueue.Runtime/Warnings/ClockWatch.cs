@@ -52,11 +52,11 @@ internal sealed class ClockWatch(NodeShared node)
         new(
             "clock_differs",
             nodes is [var only] ? only : NodeId.None,
-            $"Cluster time is over a minute {direction} the clock of {string.Join(", ", nodes.Select(static id => $"node {id}"))}.",
+            $"Cluster time is over a minute {direction} the clock of node {string.Join(", node ", nodes)}.",
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"Cluster time is {DateTimeOffset.FromUnixTimeMilliseconds(ClusterTimeMs):yyyy-MM-dd HH:mm:ss} UTC, and decides when "
-                    + $"jobs are due. Follow \"Cluster time is wrong\" in the runbooks."
+                $"Cluster time is {DateTimeOffset.FromUnixTimeMilliseconds(ClusterTimeMs):yyyy-MM-dd HH:mm:ss} UTC, and "
+                    + $"decides when jobs are due. Follow \"Cluster time is wrong\" in the runbooks."
             )
         );
 

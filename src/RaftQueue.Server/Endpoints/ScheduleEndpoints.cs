@@ -4,8 +4,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
-using RaftQueue.MessagePack;
-using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;

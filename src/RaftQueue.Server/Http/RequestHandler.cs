@@ -221,7 +221,7 @@ internal static class RequestHandler
 
         // What a stray node lacks may exist in the real cluster, unless it is the route itself.
         bool isMissing = problem?.Code.Status == StatusCodes.Status404NotFound && context.Http.GetEndpoint() is RouteEndpoint;
-        return isMissing && server.Node.IsStray ? Outcomes.Stray : problem;
+        return isMissing && server.Services.IsStray ? Outcomes.Stray : problem;
     }
 
     /// <summary>Returns whether the request comes from a web page that a different host served.</summary>

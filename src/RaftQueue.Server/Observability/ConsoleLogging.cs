@@ -41,7 +41,9 @@ internal static class ConsoleLogging
         logging.Services.PostConfigure<LoggerFilterOptions>(static filter => AddFrameworkRules(filter.Rules));
     }
 
-    /// <summary>The framework reads the levels when it creates the first logger, and its error does not name the setting.</summary>
+    /// <summary>
+    /// The framework reads the levels when it creates the first logger, and its error does not name the setting.
+    /// </summary>
     private static void CheckLevels(IConfigurationSection settings)
     {
         foreach ((string path, string? value) in settings.AsEnumerable().Where(static one => !string.IsNullOrEmpty(one.Value)))

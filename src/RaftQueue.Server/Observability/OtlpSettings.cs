@@ -43,7 +43,7 @@ internal sealed class OtlpSettings
     /// </summary>
     public IConfiguration ForSdk()
     {
-        var overrides = new Dictionary<string, string?> { [Disabled] = "false" };
+        var overrides = new Dictionary<string, string?>(StringComparer.Ordinal) { [Disabled] = "false" };
         foreach ((string name, string? value) in _environment.AsEnumerable())
         {
             if (name.StartsWith(Specific, StringComparison.Ordinal) && !string.IsNullOrWhiteSpace(value))

@@ -42,7 +42,9 @@ internal sealed class SaslBrokers : IAsyncDisposable
         return await ReadFrameAsync(broker, cancellationToken);
     }
 
-    /// <summary>Requests the broker's list in version 0, adds SASL, and converts it to the compact encoding of version 3.</summary>
+    /// <summary>
+    /// Requests the broker's list in version 0, adds SASL, and converts it to the compact encoding of version 3.
+    /// </summary>
     private static async Task<byte[]> ListVersionsAsync(Stream broker, CancellationToken cancellationToken)
     {
         byte[] request = [.. Int16((int)Request.ApiVersions), .. Int16(0), .. Int32(1), .. Text("")];

@@ -4,7 +4,9 @@ using System.Net.Sockets;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>Tests a node's process with OpenTelemetry's standard variables. A listener takes the place of the collector.</summary>
+/// <summary>
+/// Tests a node's process with OpenTelemetry's standard variables. A listener takes the place of the collector.
+/// </summary>
 [Trait("Category", "Long")]
 public sealed class MetricsExportTests : IDisposable
 {

@@ -20,6 +20,18 @@ public sealed class OperatorHintTests
     }
 
     [Fact]
+    public async Task AScheduleWithoutNextRunsShowsItsError()
+    {
+        const string Schedule = """
+            {"name":"daily","cron":"0 5 * * *","queue":"q","job":{},"missed":"one","overlap":"allow","paused":false,"nextRuns":[],
+            "lastError":{"at":"2027-01-01T00:00:00Z","code":"cannot_advance","detail":"Unknown time zone."}}
+            """;
+        using var server = new FixedResponseServer($"HTTP/1.1 200 OK\r\nContent-Length: {Schedule.Length}\r\n\r\n{Schedule}");
+        Run.Result result = await Run.ToEndAsync("schedules", "resume", "daily", "--server", server.Address);
+        Assert.Equal("daily cannot advance. Unknown time zone.", result.Ok().Trim());
+    }
+
+    [Fact]
     public async Task ABulkActionThatCanNeverMatchNamesTheRightCommand()
     {
         using var node = new ServedNode(1);

@@ -109,7 +109,9 @@ public sealed class ClockChangeTests : IDisposable
                 .All(start => recurrence.Next(start, 1)[0] == expected.First(time => time > start));
     }
 
-    /// <summary>An interval fires when the clock shows it. A fixed time fires when the clock first reaches or passes it.</summary>
+    /// <summary>
+    /// An interval fires when the clock shows it. A fixed time fires when the clock first reaches or passes it.
+    /// </summary>
     private static List<long> Fire(Schedule schedule, Change change, long fromMs, long untilMs)
     {
         var times = new List<long>();

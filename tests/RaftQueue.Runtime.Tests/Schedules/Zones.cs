@@ -15,7 +15,7 @@ internal static class Zones
     /// <summary>Runs <c>zic</c> or <c>zdump</c>, which come with the C library, and returns the lines of its output.</summary>
     public static string[] RunTool(string program, string directory, params IEnumerable<string> arguments)
     {
-        var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true };
+        var start = new ProcessStartInfo(program, arguments) { UseShellExecute = false, RedirectStandardOutput = true };
         start.Environment["TZDIR"] = directory;
         using Process process = Process.Start(start)!;
         string output = process.StandardOutput.ReadToEnd();

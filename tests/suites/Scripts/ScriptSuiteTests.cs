@@ -25,7 +25,8 @@ public sealed class ScriptSuiteTests(ITestOutputHelper output) : ScriptSuite(out
     public void ASkippedTestOfAnotherRunnerFails(string withSkip, string without)
     {
         static string Suite(string summary) =>
-            $". tests/scripts/suite.sh; echo '{summary}' >$scratch/log; check all skips_nothing $scratch/log; rm -r $scratch; finish";
+            $". tests/scripts/suite.sh; echo '{summary}' >$scratch/log; "
+            + "check all skips_nothing $scratch/log; rm -r $scratch; finish";
 
         Script(Suite(without));
         Assert.ThrowsAny<XunitException>(() => Script(Suite(withSkip)));

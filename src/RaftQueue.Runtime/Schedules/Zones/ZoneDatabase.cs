@@ -4,7 +4,8 @@ using TimeZoneConverter;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Finds time zones by their IANA or Windows names, ignoring case. Nothing is cached, so updated files apply at once. Thread-safe.
+/// Finds time zones by their IANA or Windows names, ignoring case. Nothing is cached, so updated files apply at once.
+/// Thread-safe.
 /// </summary>
 /// <param name="directory">The directory of the zone files.</param>
 public sealed class ZoneDatabase(string directory)
@@ -42,7 +43,9 @@ public sealed class ZoneDatabase(string directory)
         return zone is not null;
     }
 
-    /// <summary>Returns an IANA name as the database spells it, which all other software accepts, or any other name as it is.</summary>
+    /// <summary>
+    /// Returns an IANA name as the database spells it, which all other software accepts, or any other name as it is.
+    /// </summary>
     public string SpellingOf(string name) => PathOf(name) is { } path ? Path.GetRelativePath(directory, path) : name;
 
     private string? PathOf(string name)

@@ -38,8 +38,10 @@ internal sealed class ZoneFile(long[] changesMs, long[] offsetsMs, ZoneRules aft
             if (type >= types)
                 return null;
             offsetsMs[i] = 1000L * BinaryPrimitives.ReadInt32BigEndian(typeTable[(type * TypeBytes)..]);
-            if (i < changes) // Some files begin with a change at the Big Bang.
-                changesMs[i] = long.CreateSaturating((Int128)BinaryPrimitives.ReadInt64BigEndian(times[(i * sizeof(long))..]) * 1000);
+            if (i == changes)
+                break;
+            Int128 seconds = BinaryPrimitives.ReadInt64BigEndian(times[(i * sizeof(long))..]);
+            changesMs[i] = long.CreateSaturating(seconds * 1000); // Some files begin with a change at the Big Bang.
         }
 
         ZoneRules? afterLastChange = rule.IsEmpty ? new FixedOffset(offsetsMs[^1]) : YearlyRule.Parse(rule);

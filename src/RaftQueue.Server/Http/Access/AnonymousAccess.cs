@@ -4,7 +4,9 @@ using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>Finds out whether a node without an AdminToken may serve anonymous clients. If not, logs it and ends their waits.</summary>
+/// <summary>
+/// Finds out whether a node without an AdminToken may serve anonymous clients. If not, logs it and ends their waits.
+/// </summary>
 internal static class AnonymousAccess
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -20,7 +22,7 @@ internal static class AnonymousAccess
                 await access.TryCatchUpOnceAsync();
             bool hasTokens = access.HasTokens;
             if (hasTokens)
-                access.EndAnonymousWaits();
+                access.AnonymousWaits.End();
             if (hasTokens && !hadTokens)
                 ServerLog.AnonymousAccessEnded(server.Logger);
             else if (hadTokens && !hasTokens)

@@ -50,7 +50,7 @@ internal static class Authentication
             return CheckHost(http.Request, server);
         Caller? caller = Find(http, server, protocol);
         // The real cluster may know the token. A browser still gets its 401, so that an operator can sign in with the AdminToken.
-        bool mayBeTokenOfRealCluster = server.Node.IsStray && TokenSecret.IsWellFormed(protocol.TokenOf(http.Request));
+        bool mayBeTokenOfRealCluster = server.Services.IsStray && TokenSecret.IsWellFormed(protocol.TokenOf(http.Request));
         if (caller is null && mayBeTokenOfRealCluster && policy.Roles != Roles.None)
         {
             http.Response.Headers.Connection = "close";

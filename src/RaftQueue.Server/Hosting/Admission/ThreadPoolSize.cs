@@ -9,7 +9,9 @@ internal static class ThreadPoolSize
     private static readonly Lock Gate = new();
     private static readonly int Configured = MinThreads();
 
-    /// <summary>Runs twice as many threads as the process receives cores, so that it can take more when they become free.</summary>
+    /// <summary>
+    /// Runs twice as many threads as the process receives cores, so that it can take more when they become free.
+    /// </summary>
     public static void FitTo(double cores)
     {
         int threads = (int)Math.Min(Math.Max(2, Math.Ceiling(2 * cores)), Configured);

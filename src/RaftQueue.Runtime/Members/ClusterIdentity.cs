@@ -38,7 +38,9 @@ internal sealed class ClusterIdentity(NodeShared node, CheckpointLoop checkpoint
             $"The stray node may have jobs that no other node has. Do not delete its data, and follow {Runbook}."
         ));
 
-    public void OtherClusterFound(Handshake theirs, long nowMs) => _others[theirs.Node] = (theirs.ListsTarget, nowMs);
+    /// <summary>A stray node's clients still call it after the real cluster has removed it, so a witness stays one.</summary>
+    public void OtherClusterFound(Handshake theirs, long nowMs) =>
+        _others[theirs.Node] = (theirs.ListsTarget || (_isStray && _others.GetValueOrDefault(theirs.Node).ListsThisNode), nowMs);
 
     public void Connected(NodeId peer) => _others.Remove(peer);
 

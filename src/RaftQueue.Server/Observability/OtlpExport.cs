@@ -2,22 +2,21 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Metrics;
-using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Server.Observability;
 
 /// <summary>Sends metrics to the collector that OpenTelemetry's environment variables name.</summary>
 public static class OtlpExport
 {
-    /// <summary>Whether the variables request an export.</summary>
-    /// <exception cref="SettingsException">A variable is invalid.</exception>
-    public static bool IsConfigured => new OtlpSettings().IsEnabled;
+    /// <summary>Whether the variables request an export, or one of them is invalid.</summary>
+    public static bool IsConfigured => new OtlpSettings() is { IsEnabled: true } or { Invalid.Count: > 0 };
 
     /// <summary>Applies the variables, adds the exporter if they request it, and logs each new cause of failure.</summary>
-    /// <exception cref="SettingsException">A variable is invalid.</exception>
     public static MeterProviderBuilder AddLoggedOtlpExporter(this MeterProviderBuilder builder, ILogger logger)
     {
         var settings = new OtlpSettings();
+        foreach ((string name, string expected) in settings.Invalid)
+            ServerLog.ExportVariableIgnored(logger, name, expected);
         builder.ConfigureServices(services => services.AddSingleton(settings.ForSdk()));
         if (!settings.IsEnabled)
             return builder;

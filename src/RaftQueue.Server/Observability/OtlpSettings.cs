@@ -1,12 +1,12 @@
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
-using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Server.Observability;
 
 /// <summary>
 /// OpenTelemetry's standard environment variables for the export of metrics. The SDK's exporter ignores the variables that are
-/// specific to metrics, and silently replaces an invalid value with its default.
+/// specific to metrics, and silently replaces an invalid value with its default. Platforms set these variables for every process,
+/// so an invalid one is reported and ignored, as the specification requires, and never stops a node.
 /// </summary>
 internal sealed class OtlpSettings
 {
@@ -16,8 +16,8 @@ internal sealed class OtlpSettings
     private const string Milliseconds = "a positive number of milliseconds";
 
     private readonly IConfiguration _environment = new ConfigurationBuilder().AddEnvironmentVariables().Build();
+    private readonly Dictionary<string, string> _invalid = new(StringComparer.Ordinal);
 
-    /// <exception cref="SettingsException">A variable that would affect the export is invalid.</exception>
     public OtlpSettings()
     {
         IsEnabled = ReadIsEnabled();
@@ -29,7 +29,13 @@ internal sealed class OtlpSettings
         Read(NameOf("TIMEOUT"), Milliseconds, IsPositive);
         Read("OTEL_METRIC_EXPORT_INTERVAL", Milliseconds, IsPositive);
         Endpoint = ReadEndpoint(isGrpc: protocol != "http/protobuf");
+        IsEnabled = !_invalid.ContainsKey(NameOf("ENDPOINT"));
     }
+
+    /// <summary>
+    /// The invalid variables, with what each must be. Their values can contain credentials, and must not be logged.
+    /// </summary>
+    public IReadOnlyDictionary<string, string> Invalid => _invalid;
 
     /// <summary>Whether metrics are exported. Without a request for that, the exporter would default to localhost.</summary>
     public bool IsEnabled { get; }
@@ -51,6 +57,8 @@ internal sealed class OtlpSettings
         }
 
         overrides[$"{General}PROTOCOL"] = Find(NameOf("PROTOCOL"))?.ToLowerInvariant();
+        foreach (string name in _invalid.Keys.Where(static name => name != Disabled))
+            overrides[name] = overrides[name.Replace(Specific, General, StringComparison.Ordinal)] = "";
         return new ConfigurationBuilder().AddConfiguration(_environment).AddInMemoryCollection(overrides).Build();
     }
 
@@ -58,7 +66,7 @@ internal sealed class OtlpSettings
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number > 0;
 
     private static bool AreHeaders(string text) =>
-        text.TrimEnd(',').Split(',').All(static pair => pair.IndexOf('=', StringComparison.Ordinal) > 0);
+        Uri.UnescapeDataString(text).TrimEnd(',').Split(',').All(static pair => pair.IndexOf('=', StringComparison.Ordinal) > 0);
 
     private static string[] Items(string list) => list.Split(',', StringSplitOptions.TrimEntries);
 
@@ -80,23 +88,29 @@ internal sealed class OtlpSettings
         if (isGrpc && !text.Contains("://", StringComparison.Ordinal))
             text = $"{(ReadFlag(NameOf("INSECURE")) ? "http" : "https")}://{text}";
         if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? url) || url.Scheme is not ("http" or "https"))
-            throw Invalid(name, "a URL that begins with http:// or https://");
-        return isGrpc || name.StartsWith(Specific, StringComparison.Ordinal)
+        {
+            _invalid[name] = "a URL that begins with http:// or https://";
+            return null;
+        }
+
+        return
+            isGrpc
+            || name.StartsWith(Specific, StringComparison.Ordinal)
+            || url.AbsolutePath.EndsWith("/v1/metrics", StringComparison.Ordinal)
             ? url
             : new UriBuilder(url) { Path = $"{url.AbsolutePath.TrimEnd('/')}/v1/metrics" }.Uri;
     }
 
-    /// <summary>The message omits the value, because headers and URLs can contain credentials.</summary>
-    private static SettingsException Invalid(string name, string expected) =>
-        new($"{name} has an invalid value; it must be {expected}.");
-
     private bool ReadFlag(string name) => Read(name, "true or false", static text => text is "true" or "false") == "true";
 
-    /// <summary>Returns a variable in lowercase, or null if it is not set.</summary>
+    /// <summary>Returns a variable in lowercase, or null if it is not set or is invalid.</summary>
     private string? Read(string name, string expected, Predicate<string> isValid)
     {
         string? value = Find(name)?.ToLowerInvariant();
-        return value is null || isValid(value) ? value : throw Invalid(name, expected);
+        if (value is null || isValid(value))
+            return value;
+        _invalid[name] = expected;
+        return null;
     }
 
     private string NameOf(string option) => (Find(Specific + option) is null ? General : Specific) + option;

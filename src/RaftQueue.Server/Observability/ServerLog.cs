@@ -188,4 +188,7 @@ internal static partial class ServerLog
 
     [LoggerMessage(46, LogLevel.Warning, "Metrics could not be exported to {Collector} with {Protocol}: {Error}")]
     public static partial void MetricsExportFailed(ILogger logger, string collector, string protocol, string error);
+
+    [LoggerMessage(47, LogLevel.Warning, "{Variable} is ignored, because it must be {Expected}")]
+    public static partial void ExportVariableIgnored(ILogger logger, string variable, string expected);
 }

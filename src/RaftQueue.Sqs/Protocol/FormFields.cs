@@ -14,6 +14,7 @@ internal sealed class FormFields : RequestFields
     // than MaxParts segments. Each distinct prefix of a name takes memory, and valid names share most of theirs.
     private const int MaxFields = 50_000;
     private const int MaxParts = 8;
+    private const int MaxNameBytes = 1024;
     private const int MaxPrefixes = 2 * MaxFields;
 
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
@@ -40,7 +41,10 @@ internal sealed class FormFields : RequestFields
             if (++count > MaxFields)
                 throw Malformed($"The request has more than {MaxFields} fields.");
             int end = field.IndexOf((byte)'=');
-            prefixes += root.Add(Decode(end < 0 ? field : field[..end]), end < 0 ? "" : Decode(field[(end + 1)..]));
+            ReadOnlySpan<byte> name = end < 0 ? field : field[..end];
+            if (name.Length > MaxNameBytes)
+                throw Malformed($"Unknown parameter with a name of {name.Length} bytes.");
+            prefixes += root.Add(Decode(name), end < 0 ? "" : Decode(field[(end + 1)..]));
             if (prefixes > MaxPrefixes)
                 throw Malformed($"The request has too many fields: their names have more than {MaxPrefixes} distinct prefixes.");
         }
@@ -105,7 +109,7 @@ internal sealed class FormFields : RequestFields
     /// <summary>Adds a field, and returns the number of new prefixes in its name.</summary>
     private int Add(string path, string text)
     {
-        string[] names = path.Split('.', MaxParts + 1);
+        string[] names = path.Split('.');
         if (names.Length > MaxParts)
             throw Malformed($"Unknown parameter {path[..Math.Min(path.Length, 100)]}.");
         FormFields at = this;

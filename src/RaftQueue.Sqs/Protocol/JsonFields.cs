@@ -10,6 +10,7 @@ internal sealed class JsonFields : RequestFields
     /// messages with 80 attributes each has fewer.
     /// </summary>
     private const int MaxValues = 250_000;
+    private const int MaxNameBytes = 1024;
 
     private readonly JsonElement _object;
 
@@ -36,7 +37,7 @@ internal sealed class JsonFields : RequestFields
         try
         {
             ReadOnlySpan<byte> json = body.IsEmpty ? "{}"u8 : body.Span;
-            CheckValueCount(json);
+            CheckSize(json);
             return new JsonFields(JsonElement.Parse(json));
         }
         catch (JsonException exception)
@@ -71,12 +72,14 @@ internal sealed class JsonFields : RequestFields
                 .Select(static member => KeyValuePair.Create<string, RequestFields>(member.Key, new JsonFields(member.Value))),
         ];
 
-    private static void CheckValueCount(ReadOnlySpan<byte> json)
+    private static void CheckSize(ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(json);
         int count = 0;
         while (reader.Read())
         {
+            if (reader is { TokenType: JsonTokenType.PropertyName, ValueSpan.Length: > MaxNameBytes })
+                throw new SqsException(SqsError.Invalid($"A name of more than {MaxNameBytes} bytes is not supported."));
             bool isValue =
                 reader.TokenType is not (JsonTokenType.PropertyName or JsonTokenType.EndObject or JsonTokenType.EndArray);
             if (isValue && ++count > MaxValues)
@@ -88,7 +91,7 @@ internal sealed class JsonFields : RequestFields
     private static string NameOf(JsonProperty member)
     {
         string name = Decoded("A parameter", () => member.Name);
-        return name.Split('.', 3) is [var list, _] && list.EndsWith("AttributeName", StringComparison.Ordinal) ? list : name;
+        return name.Split('.') is [var list, _] && list.EndsWith("AttributeName", StringComparison.Ordinal) ? list : name;
     }
 
     private JsonElement? Find(string name)

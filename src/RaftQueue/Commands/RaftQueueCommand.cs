@@ -68,7 +68,7 @@ internal static class RaftQueueCommand
                 new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null }
             );
         }
-        catch (Exception exception) when (exception is UsageException or Server.Hosting.SettingsException)
+        catch (UsageException exception)
         {
             Colored.WriteError(exception.Message);
             return ExitCode.UsageError;

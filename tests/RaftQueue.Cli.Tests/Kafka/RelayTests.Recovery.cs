@@ -91,8 +91,15 @@ public sealed partial class RelayTests
         await EnqueueWithOneAttemptAsync("causes", "ada");
         using Relay forwarder = await StartAsync(port, scratch, "message.timeout.ms=1000", "--forward", "causes");
         await forwarder.WaitForOutputAsync("Connection refused");
-        await using var broker = new BrokerListener(BrokerListener.ReadFrameAsync, port);
-        await forwarder.WaitForOutputAsync("Disconnected");
+        await using var webServer = new BrokerListener(
+            async (client, cancellationToken) =>
+            {
+                await BrokerListener.ReadFrameAsync(client, cancellationToken);
+                await client.WriteAsync("HTTP/1.1 400 Bad Request\r\n\r\n"u8.ToArray(), cancellationToken);
+            },
+            port
+        );
+        await forwarder.WaitForOutputAsync("Invalid response size");
         Assert.Equal(1, forwarder.Count("Connection refused"));
     }
 

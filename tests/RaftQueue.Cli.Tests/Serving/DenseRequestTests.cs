@@ -61,9 +61,9 @@ public sealed class DenseRequestTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [InlineData("/v1/queues/q/jobs", """{"jobs":[""", "{},", "{}]}", "Must have 1 to 1000 items")]
-    [InlineData("/v1/queues/q/jobs", """{"tags":[""", "\"\",", "\"\"]}", "Must have 0 to 100 items")]
+    [InlineData("/v1/queues/q/jobs", """{"tags":[""", "\"t\",", "\"t\"]}", "Must have 0 to 100 items")]
     [InlineData("/v1/queues/q/jobs", """{"headers":{""", "\"\":0,", "\"\":0}}", "at most 32 headers")]
-    [InlineData("/v1/leases", """{"queues":[""", "{},", "{}]}", "Must have 1 to")]
+    [InlineData("/v1/leases", """{"queues":[""", "\"q\",", "\"q\"]}", "queues[1]")]
     public Task AnHttpRequestIsRejected(string path, string start, string item, string end, string error) =>
         AssertRejectedAsync(path, Dense(start, item, end), "application/json", error);
 

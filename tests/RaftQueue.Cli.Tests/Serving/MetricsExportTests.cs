@@ -14,6 +14,7 @@ public sealed class MetricsExportTests : IDisposable
     private readonly int _port = Scratch.FreePorts(3);
     private readonly TcpListener _collector = new(IPAddress.Loopback, 0);
     private Process? _node;
+    private Task<string>? _log;
 
     public MetricsExportTests() => _collector.Start();
 
@@ -45,6 +46,9 @@ public sealed class MetricsExportTests : IDisposable
 
     [Theory]
     [InlineData("~ENDPOINT=http://COLLECTOR/base ~PROTOCOL=http/protobuf", "POST /base/v1/metrics ")]
+    [InlineData("~ENDPOINT=http://COLLECTOR/v1/metrics ~PROTOCOL=http/protobuf", "POST /v1/metrics ")]
+    [InlineData("~ENDPOINT=http://COLLECTOR ~PROTOCOL=http/protobuf ~HEADERS=key%3Dall", "key: all")]
+    [InlineData("~ENDPOINT=http://COLLECTOR OTEL_METRICS_EXPORTER=otlp,console ~METRICS_HEADERS=key", "PRI * HTTP/2.0")]
     [InlineData("~METRICS_ENDPOINT=http://COLLECTOR/own ~PROTOCOL=http/protobuf", "POST /own ")]
     [InlineData("~ENDPOINT=http://COLLECTOR/base ~METRICS_ENDPOINT=http://COLLECTOR ~PROTOCOL=http/protobuf", "POST / ")]
     [InlineData("~ENDPOINT=http://COLLECTOR ~PROTOCOL=grpc ~METRICS_PROTOCOL=http/protobuf", "POST /v1/metrics ")]
@@ -64,18 +68,21 @@ public sealed class MetricsExportTests : IDisposable
     [InlineData("~PROTOCOL=http/protobuf ~METRICS_ENDPOINT=COLLECTOR", "OTEL_EXPORTER_OTLP_METRICS_ENDPOINT")]
     [InlineData("~METRICS_ENDPOINT=grpc://COLLECTOR", "OTEL_EXPORTER_OTLP_METRICS_ENDPOINT")]
     [InlineData("~PROTOCOL=http/json", "OTEL_EXPORTER_OTLP_PROTOCOL")]
-    [InlineData("~HEADERS=secret", "OTEL_EXPORTER_OTLP_HEADERS")]
+    [InlineData("~HEADERS=hunter2", "OTEL_EXPORTER_OTLP_HEADERS")]
     [InlineData("~TIMEOUT=10s", "OTEL_EXPORTER_OTLP_TIMEOUT")]
     [InlineData("OTEL_METRIC_EXPORT_INTERVAL=60s", "OTEL_METRIC_EXPORT_INTERVAL")]
     [InlineData("OTEL_METRICS_EXPORTER=otpl", "OTEL_METRICS_EXPORTER")]
-    public async Task AnInvalidVariableIsNamed(string variables, string name)
+    [InlineData("OTEL_SDK_DISABLED=0", "OTEL_SDK_DISABLED")]
+    public async Task AnInvalidVariableIsNamedAndStopsNoNode(string variables, string name)
     {
-        Start($"~ENDPOINT=http://COLLECTOR {variables}");
-        _node!.StandardInput.Close();
-        string error = await _node.StandardError.ReadToEndAsync().WaitAsync(Run.DefaultTimeout);
-        Assert.Equal(2, await Run.ExitAsync(_node));
-        Assert.Matches($"^raftqueue: {name} .* must be [^\n]*\n$", error);
-        Assert.DoesNotContain("secret", error, StringComparison.Ordinal);
+        Start($"~ENDPOINT=http://COLLECTOR ~TIMEOUT=100 {variables}");
+        _collector.Stop();
+        await Run.UntilAsync("the node is ready", async () => (await Run.ToEndAsync("health", Address)).Code == 0);
+        Run.Signal(_node!.Id, Run.SigTerm);
+        Assert.Equal(0, await Run.ExitAsync(_node));
+        string log = await _log!;
+        Assert.Contains($"{name} is ignored, because it must be ", log, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", log, StringComparison.Ordinal);
     }
 
     private string Address => $"http://127.0.0.1:{_port}";
@@ -90,7 +97,7 @@ public sealed class MetricsExportTests : IDisposable
         foreach (string[] pair in expanded.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(one => one.Split('=', 2)))
             environment[pair[0]] = pair[1];
         _node = Run.Start(environment, "serve", "--config", UsageTests.Config(_scratch, "export", _port), "--stop-with-input");
-        _ = _node.StandardOutput.ReadToEndAsync();
+        _log = _node.StandardOutput.ReadToEndAsync();
     }
 
     private async Task<string> FirstBytesAsync(string variables)

@@ -168,6 +168,23 @@ public sealed class ClusterIdentityTests
         Assert.False(node.Removed.IsCompleted);
     }
 
+    [Fact]
+    public void AStrayNodeStaysStrayWhenTheRealClusterRemovesIt()
+    {
+        using var cluster = new SimulatedCluster(1, shards: 1, seed: 4);
+        cluster.StartAll();
+        AwaitOneId(cluster);
+        NodeParts parts = cluster[1].Node!.Parts;
+        Handshake own = new PeerEvents(parts.Shared, parts.Replica, _ => { }).OurHandshake(default);
+        foreach (bool isListed in (bool[])[true, false])
+        {
+            Handshake real = own with { Node = new NodeId(2), ListsTarget = isListed };
+            parts.Replica.Post(now => parts.Replica.Identity.OtherClusterFound(real, now / 1000));
+            cluster.RunFor(5_000);
+            Assert.True(cluster[1].Node!.IsStray);
+        }
+    }
+
     /// <summary>A leader of release 1.1 has no id, so its connection is accepted.</summary>
     [Fact]
     public void AnOnlyVoterIgnoresTheLeaderOfAnotherCluster()

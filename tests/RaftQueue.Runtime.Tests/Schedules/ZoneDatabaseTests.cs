@@ -17,6 +17,10 @@ public sealed class ZoneDatabaseTests
     public void OnlyAZoneNameIsFound(string name) => Assert.False(ZoneDatabase.System.TryFind(name, out _, out _));
 
     [Fact]
+    public void AStoredNameWithARepeatedSlashIsFound() =>
+        Assert.True(ZoneDatabase.System.TryFind("Europe//Berlin", out _, out _));
+
+    [Fact]
     public void OnlyUtcWorksWithoutADatabase()
     {
         var missing = new ZoneDatabase("/usr/share/zoneinfo/missing");

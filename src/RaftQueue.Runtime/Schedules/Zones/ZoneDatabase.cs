@@ -18,7 +18,7 @@ public sealed class ZoneDatabase(string directory)
 
     /// <summary>Returns whether a name is that of a file that differs between machines, or that only some of them have.</summary>
     public static bool IsMachineSpecific(string name) =>
-        name.Split('/')[0].ToLowerInvariant() is "localtime" or "posixrules" or "posix" or "right";
+        name.TrimStart('/').Split('/')[0].ToLowerInvariant() is "localtime" or "posixrules" or "posix" or "right";
 
     /// <summary>Finds a zone. Null means UTC. On failure, returns false and a user-facing error message.</summary>
     public bool TryFind(string? name, [NotNullWhen(true)] out ZoneRules? zone, out string error)
@@ -50,13 +50,9 @@ public sealed class ZoneDatabase(string directory)
 
     private string? PathOf(string name)
     {
-        string[] parts = name.Split('/');
+        string[] parts = name.Split('/', StringSplitOptions.RemoveEmptyEntries);
         // Without dots and wildcards, a name cannot lead out of the directory or match another name.
-        if (
-            !parts.All(static part =>
-                part.Length > 0 && part.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '+' or '-')
-            )
-        )
+        if (!name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '+' or '-' or '/'))
             return null;
         string? path = Path.Join(directory, name);
         if (File.Exists(path))

@@ -63,7 +63,7 @@ public sealed class DenseRequestTests : IAsyncLifetime, IDisposable
     [InlineData("/v1/queues/q/jobs", """{"jobs":[""", "{},", "{}]}", "Must have 1 to 1000 items")]
     [InlineData("/v1/queues/q/jobs", """{"tags":[""", "\"t\",", "\"t\"]}", "Must have 0 to 100 items")]
     [InlineData("/v1/queues/q/jobs", """{"headers":{""", "\"\":0,", "\"\":0}}", "at most 32 headers")]
-    [InlineData("/v1/leases", """{"queues":[""", "\"q\",", "\"q\"]}", "queues[1]")]
+    [InlineData("/v1/leases", """{"queues":[""", "\"q\",", "\"q\"]}", "is listed twice")]
     public Task AnHttpRequestIsRejected(string path, string start, string item, string end, string error) =>
         AssertRejectedAsync(path, Dense(start, item, end), "application/json", error);
 

@@ -186,6 +186,7 @@ internal sealed partial class NodeLifetime(
         if (failure is null)
             return;
         LogFailed(_logger, failure, directory.FullPath);
+        // A host that stops after a failure still exits with 0, so systemd or Docker would not restart it on failure.
         Environment.ExitCode = 1;
         Task stopped = node.StopAsync(); // No job may be confirmed while the application shuts down.
         application.StopApplication();

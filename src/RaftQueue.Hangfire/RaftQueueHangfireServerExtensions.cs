@@ -75,6 +75,7 @@ public static class RaftQueueHangfireServerExtensions
             ThrowIfAny(name: null, worker.FindErrors().Select(error => $"The Hangfire server: {error}"));
             return new HangfireServer(options.Storage ?? AsRaftQueue(current), server, provider) { WorkerOptions = worker };
         });
+        // AddHostedService ignores a type that is already registered, so it would start only the first server.
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<HangfireServer>(key));
         services.AddSingleton<IFrameworkWorker>(provider => provider.GetRequiredKeyedService<HangfireServer>(key));
         return services;

@@ -87,6 +87,7 @@ public static class RaftQueueOutboxServiceCollectionExtensions
         );
         AddHealthCheck(services, key, hasDatabase: database is not null);
         services.TryAddSingleton<RelayedDatabases>();
+        // AddHostedService ignores a type that is already registered, so it would start only the first relay.
         return services.AddSingleton<IHostedService>(provider =>
         {
             if (key.OptionsIn(provider) is not { DisableRelay: false, Schema: var schema } || DesignTime.IsActive)

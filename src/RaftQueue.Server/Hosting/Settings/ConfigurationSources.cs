@@ -43,6 +43,7 @@ internal static class ConfigurationSources
                 settings.Add(arg);
                 if (arg.Contains('='))
                     continue;
+                // AddCommandLine would take the next option as the value, and silently drop a final option without one.
                 if (i + 1 == args.Count || args[i + 1].StartsWith("--", StringComparison.Ordinal))
                 {
                     throw new SettingsException($"\"{arg}\" has no value; settings look like --RaftQueue:NodeId=2.");

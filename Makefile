@@ -38,7 +38,7 @@ docs: ## regenerates the HTTP API reference from src/RaftQueue.Server/OpenApi/v1
 	RAFTQUEUE_WRITE_DOCS=1 dotnet test -c Release tests/RaftQueue.Server.Tests --filter ThePagesAreCurrent
 
 site: ## builds the documentation site in out/site; needs Python
-	site/build.sh
+	docs/site/build.sh
 
 sim: ## injects random faults in virtual time; to replay one seed: make sim SIM="--seed 123"
 	dotnet run -c Release --project jepsen-style-tests/Simulation -- $(SIM)

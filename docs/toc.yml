@@ -161,8 +161,8 @@
     - href: ../CHANGELOG.md
 - name: Contribute
   items:
-    - href: ../CONTRIBUTING.md
-    - href: ../SECURITY.md
+    - href: ../.github/CONTRIBUTING.md
+    - href: ../.github/SECURITY.md
     - href: ../src/README.md
     - href: internals/architecture.md
     - href: internals/development.md

@@ -38,7 +38,8 @@ public sealed partial class LinkTests
     private static IEnumerable<string> Pages(string directory) =>
         Directory
             .EnumerateDirectories(directory)
-            .Where(child => Path.GetFileName(child) is [not '.', ..] name && !SkippedDirectories.Contains(name))
+            .Where(child => Path.GetFileName(child) is [not '.', ..] or ".github")
+            .Where(child => !SkippedDirectories.Contains(Path.GetFileName(child)))
             .SelectMany(Pages)
             .Concat(Directory.EnumerateFiles(directory, "*.md"));
 

@@ -16,7 +16,7 @@ finds() { # finds QUERY PAGE
 chromium="$(command -v chromium)" || abort "Chromium is on the PATH"
 npm ci --prefix "$here" --no-audit --no-fund --ignore-scripts --prefer-offline >"$scratch/npm.log" 2>&1 ||
   abort "npm installs Playwright" "$scratch/npm.log"
-site/build.sh >"$scratch/build.log" 2>&1 ||
+docs/site/build.sh >"$scratch/build.log" 2>&1 ||
   abort "the site builds without warnings, and its navigation lists every page" "$scratch/build.log"
 
 check "every internal link and anchor has a target" python3 "$here/links.py" out/site

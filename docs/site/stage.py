@@ -81,8 +81,8 @@ def main(directory: Path) -> None:
             destination.write_text(("" if path in listed else NOT_SEARCHED) + markdown_page(path, pending), "utf-8")
         else:
             destination.write_text(source_page(path), "utf-8")
-    shutil.copy(toc, directory / toc)
-    shutil.copy("site/toc.yml", directory)
+    (directory / toc).write_text(toc.read_text("utf-8").replace("../.github/", "../github/"), "utf-8")  # See staged_path.
+    shutil.copy("docs/site/toc.yml", directory)
 
 
 if __name__ == "__main__":

@@ -60,7 +60,7 @@ internal static class Flood
                 report.Measure($"at {load} times, {name} in %", 100 * share, minPercent is null ? null : min);
         }
 
-        report.Measure("seconds to recover afterwards", Stall.AwaitRecovery(callers.Attempts), max: Stall.MaxRecoverySeconds);
+        report.Require("seconds to recover afterwards", Stall.AwaitRecovery(callers.Attempts), max: Stall.MaxRecoverySeconds);
         trial.Settle();
         report.Measure("elections", (long)trial.Shard["term"]! - term, max: trial.Row.PausesLeader ? 3 : 2);
         report.Check("the log names the overload", trial.HasLoggedOverload);

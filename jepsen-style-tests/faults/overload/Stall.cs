@@ -58,6 +58,6 @@ internal static class Stall
         Array.ForEach(trial.Nodes, node => node.Send(Signals.Stop));
         Clock.Sleep(StallSeconds);
         Array.ForEach(trial.Nodes, node => node.Send(Signals.Continue));
-        trial.Report.Measure($"seconds to recover, {callers}", AwaitRecovery(attempts), max: MaxRecoverySeconds);
+        trial.Report.Require($"seconds to recover, {callers}", AwaitRecovery(attempts), max: MaxRecoverySeconds);
     }
 }

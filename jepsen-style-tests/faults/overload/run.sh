@@ -4,9 +4,9 @@
 #
 #   jepsen-style-tests/faults/overload/run.sh [--runs N] [--cores N] [--curve] [--except] [ROW…]
 #
-# ../../README.md lists the rows. Each target applies to the median of N runs, and needs an otherwise idle machine. --curve also
-# measures half the capacity, and the capacity itself. --except runs the rows that are not named. --cores sets the number
-# of cores that the nodes see in every row.
+# ../../README.md lists the rows, and which of their targets fail the suite. Each target applies to the median of N runs, and
+# needs an otherwise idle machine. --curve also measures half the capacity, and the capacity itself. --except runs the rows that
+# are not named. --cores sets the number of cores that the nodes see in every row.
 #
 # Needs root, the CPU controller of cgroup v1 or v2, gcc, iproute2, openssl, node, npm and python3-aiohttp. Ends with
 # "N passed, N failed".
@@ -66,5 +66,7 @@ code=$?
 wait
 passed="$(grep -c '^ok ' "$scratch/report")"
 failed="$(grep -c '^FAILED' "$scratch/report")"
+echo "== missed targets: $(grep -c MISSED "$scratch/report")"
+sed -n 's/^.\{8\}\(.*MISSED\)/        \1/p' "$scratch/report"
 [ "$code" -eq 0 ] || abort "the harness runs all rows"
 finish

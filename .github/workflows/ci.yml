@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [1, 2, 3, 4] # the first three begin with the analyzers, the short tests and the long tests
+        part: [1, 2, 3, 4] # the analyzers, the short tests and the long tests are in different parts
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:

@@ -32,8 +32,8 @@ HEADER = "| Suite | Result | Duration | Checks | Fresh seeds | Failed runs befor
 # The steps of .ci/run that are not in tests/suites, with their first tier, last tier and lane.
 STEPS = {
     "analyzers": ("core", "all", "main"),
-    "short-tests": ("core", "all", "main"),
-    "long-tests": ("core", "all", "main"),
+    "short-tests": ("core", "all", "alone"),
+    "long-tests": ("core", "all", "alone"),
     "short-tests-x5": ("soak", "soak", "alone"),
     "long-tests-x5": ("soak", "soak", "alone"),
 }

@@ -33,7 +33,7 @@ public sealed class ClientSuites(ITestOutputHelper output) : ScriptSuite(output)
     [Fact, Suite("dotnet-apps", Tier.Soak)]
     public void DotnetApps() => Script("tests/integration/dotnet-apps/run.sh", needs: "curl");
 
-    [Fact, Suite("python", Tier.All)]
+    [Fact, Suite("python", Tier.Core, Lane = Lane.Side)]
     public void Python() => Script("clients/python/tests/ci.sh", needs: "openssl mypy python3-aiohttp python3-hypothesis");
 
     [Fact, Suite("python-apps", Tier.Soak)]
@@ -42,7 +42,7 @@ public sealed class ClientSuites(ITestOutputHelper output) : ScriptSuite(output)
     [Fact, Suite("python-hosts", Tier.Soak)]
     public void PythonHosts() => Script("tests/integration/python-hosts/run.sh", needs: "micromamba openssl psql");
 
-    [Fact, Suite("typescript", Tier.All)]
+    [Fact, Suite("typescript", Tier.Core)]
     public void Typescript() => Script("clients/typescript/test/ci.sh", needs: "npm openssl");
 
     [Fact, Suite("node-apps", Tier.Soak)]

@@ -59,14 +59,14 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
     [Fact, Suite("partition-mutants", Tier.Soak)]
     public void PartitionMutants() => Script("jepsen-style-tests/mutants/partition.sh", needs: Network);
 
-    [Fact, Suite("gray", Tier.All, LastTier = Tier.All)]
+    [Fact, Suite("gray", Tier.All, LastTier = Tier.All, Lane = Lane.Alone)]
     public void Gray() => Script("jepsen-style-tests/faults/gray/run.sh --short --plain", needs: $"{Network} {Clients} gcc");
 
     [Fact, Suite("gray-long", Tier.Soak, Lane = Lane.Alone)]
     public void GrayLong() =>
         Script("jepsen-style-tests/faults/gray/run.sh", needs: $"{Network} {Clients} gcc strace micromamba");
 
-    [Fact, Suite("overload", Tier.All, LastTier = Tier.All)]
+    [Fact, Suite("overload", Tier.All, LastTier = Tier.All, Lane = Lane.Alone)]
     public void Overload() => RunOverload("stall stall-https single batches teams healthy messages slow-syncs");
 
     [Fact, Suite("overload-long", Tier.Soak, Lane = Lane.Alone)]

@@ -1,6 +1,6 @@
 namespace RaftQueue.Suites.Support;
 
-/// <summary>How a suite shares the machine in <c>.ci/run soak</c>. The suites of one lane run one after another.</summary>
+/// <summary>How a suite shares the machine in <c>.ci/run</c>. The suites of one lane run one after another.</summary>
 public enum Lane
 {
     /// <summary>May build in the source tree, and change the machine's network, mounts and containers.</summary>

@@ -167,7 +167,6 @@
     - href: internals/architecture.md
     - href: internals/development.md
     - href: internals/releasing.md
-    - href: internals/release-tests.md
     - href: internals/publishing.md
     - href: internals/formats.md
     - href: internals/command-costs.md

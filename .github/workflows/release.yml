@@ -16,15 +16,17 @@ jobs:
   audit:
     uses: ./.github/workflows/audit.yml
 
-  # The page of release tests must list every suite as passed for the tagged sources, and the changelog must be dated.
-  record:
+  soak:
+    uses: ./.github/workflows/nightly.yml
+
+  # The changelog must be dated.
+  changelog:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: tests/scripts/suites.py pending | diff /dev/null -
       - run: "! grep '^## .*Unreleased' CHANGELOG.md"
 
   # A machine builds the native executable and the image only for its own architecture.
@@ -72,7 +74,7 @@ jobs:
 
   # Only this job has write permissions, and it runs no code from the repository or its dependencies.
   draft:
-    needs: [ci, audit, record, smoke]
+    needs: [ci, audit, soak, changelog, smoke]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

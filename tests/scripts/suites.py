@@ -6,9 +6,9 @@ Usage:
   suites.py list TIER [NAME… | PART/N]   prints "NAME LANE" for the tier's suites, for some of them, or for every Nth
   suites.py pending                      does the same for the soak's suites that have not passed for this hash, and failed ones
   suites.py add NAME SECONDS EXIT-CODE   records a run, whose result files are in out/suites
-  suites.py page                         writes the record into docs/internals/release-tests.md
+  suites.py report                       prints the latest result of each suite of the soak as a Markdown table
 
-The record is out/records/HASH.md. The page holds a copy, so that a soak can continue on another machine.
+The record is out/records/HASH.md. With a copy of that file, a soak can continue on another machine.
 """
 
 import hashlib
@@ -19,9 +19,8 @@ import sys
 from pathlib import Path
 from xml.etree import ElementTree
 
-TIERS = ["core", "all", "soak"]
+TIERS = ["core", "all", "soak", "weekly"]
 RELEASE_SOAK_MINUTES = 60
-PAGE = Path("docs/internals/release-tests.md")
 PRODUCT = """
     src clients/python/src clients/python/pyproject.toml clients/typescript/src clients/typescript/*.json
     clients/typescript/build.mjs cluster-config packaging Dockerfile .dockerignore docker-compose.cluster.yml Directory.*
@@ -34,22 +33,54 @@ STEPS = {
     "analyzers": ("core", "all", "main"),
     "short-tests": ("core", "all", "alone"),
     "long-tests": ("core", "all", "alone"),
-    "short-tests-x5": ("soak", "soak", "alone"),
-    "long-tests-x5": ("soak", "soak", "alone"),
+    "short-tests-x5": ("soak", "weekly", "alone"),
+    "long-tests-x5": ("soak", "weekly", "alone"),
 }
+
+# Weekly suites that the soak also runs if their subject has changed since the previous release. Each entry has these suites, the
+# short forms that they replace, and the paths of the subject.
+SUBJECTS = [
+    (
+        "overload-long overload-https overload-large",
+        "overload-once",
+        "src/RaftQueue.Server/Hosting/Admission src/RaftQueue.Server/Hosting/Connections jepsen-style-tests/faults/overload",
+    ),
+    ("previous-logs-long", "previous-logs", "src/RaftQueue.Jobs src/RaftQueue.Pages src/RaftQueue.MessagePack"),
+    ("kubernetes-long", "kubernetes", "cluster-config/helm docs/operations/kubernetes.md jepsen-style-tests/faults/kubernetes"),
+    ("systemd-long", "systemd", "cluster-config/systemd docs/operations/three-machines.md jepsen-style-tests/faults/systemd"),
+    (
+        "programs temporal",
+        "",
+        """src/RaftQueue.Client/Resuming src/RaftQueue.Client/Workers/RunningJob.Resuming.cs src/RaftQueue.Jobs/LongJobs
+        clients/python/src/raftqueue/_resuming clients/typescript/src/worker/resume
+        tests/integration/conformance/driver/programs""",
+    ),
+]
 
 
 def all_suites():
     text = "".join(file.read_text() for file in Path("tests/suites").glob("*/*.cs"))
     pattern = r'Suite\("([^"]+)", Tier\.(\w+)(?:, LastTier = Tier\.(\w+))?(?:, Lane = Lane\.(\w+))?\)'
     found = sorted(re.findall(pattern, text))
-    return STEPS | {name: (first.lower(), last.lower() or "soak", lane.lower() or "main") for name, first, last, lane in found}
+    return STEPS | {name: (first.lower(), last.lower() or "weekly", lane.lower() or "main") for name, first, last, lane in found}
 
 
 def suites_of(tier):
-    return [
-        name for name, (first, last, _) in all_suites().items() if TIERS.index(first) <= TIERS.index(tier) <= TIERS.index(last)
-    ]
+    suites = all_suites()
+    names = {name for name, (first, last, _) in suites.items() if TIERS.index(first) <= TIERS.index(tier) <= TIERS.index(last)}
+    for long_forms, short_forms, paths in SUBJECTS:
+        if tier == "soak" and has_changed(paths.split()):
+            names = names.difference(short_forms.split()).union(long_forms.split())
+    return [name for name in suites if name in names]
+
+
+def has_changed(paths):
+    """Compares with the previous release, apart from its version number. A clone without that commit counts as changed."""
+    previous, commit = re.search(r"^(\d\S+) (\w+)$", Path("tests/previous-release.txt").read_text(), re.MULTILINE).groups()
+    current = re.search("<Version>(.+)</Version>", Path("Directory.Build.props").read_text())[1]
+    ignored = [f"-I{version}".replace(".", r"\.") for version in (previous, current)]
+    diff = subprocess.run(["git", "diff", *ignored, commit, "--", *paths], stdout=subprocess.PIPE)
+    return diff.returncode != 0 or diff.stdout != b""
 
 
 def select(tier, *names):
@@ -74,15 +105,10 @@ def record_path():
 
 
 def read_record():
-    """Returns the latest row of each suite. This machine's row is the latest, unless the page's has seen more failures."""
-    record, page = record_path(), PAGE.read_text()
-    text = (page if f"`{record.stem}`" in page else "") + (record.read_text() if record.exists() else "")
-    rows = [line[2:-2].split(" | ") for line in text.splitlines() if re.match(r"\| \S+ \| (passed|FAILED) \|", line)]
-    return {row[0]: row for row in sorted(rows, key=failures_until)}
-
-
-def failures_until(row):
-    return int(row[5] or 0) + (row[1] == "FAILED")
+    """Returns the latest row of each suite."""
+    record = record_path()
+    rows = [line[2:-2].split(" | ") for line in record.read_text().splitlines()] if record.exists() else []
+    return {row[0]: row for row in rows}
 
 
 def add(name, seconds, exit_code):
@@ -96,7 +122,7 @@ def add(name, seconds, exit_code):
     checks = re.findall(r"^(\d+) passed, \d+ failed$", output, re.MULTILINE) or [passed]
     seeds = re.findall(r"^fresh seeds: (\d+)", output, re.MULTILINE) or [""]
     earlier = read_record().get(name)
-    failures = failures_until(earlier) if earlier else 0
+    failures = int(earlier[5] or 0) + (earlier[1] == "FAILED") if earlier else 0
     duration = "{}:{:02}".format(*divmod(int(seconds), 60))
     row = [name, "passed" if has_passed else "FAILED", duration, str(checks[-1]), seeds[-1], str(failures or "")]
     record = record_path()
@@ -120,13 +146,12 @@ def pending():
     return [name for name in listed_suites(record) if name not in record or record[name][1] != "passed"]
 
 
-def write_page():
+def print_report():
     record = read_record()
     suites = listed_suites(record)
     rows = "".join(line_of(record.get(name, [name, "not run", "", "", "", ""])) for name in suites)
     summary = f"{len(suites) - len(pending())} of {len(suites)} suites have passed for the sources `{product_hash()}`."
-    introduction = PAGE.read_text().partition("## Results\n")[0]
-    PAGE.write_text(f"{introduction}## Results\n\n{summary} Durations are minutes and seconds.\n\n{HEADER}{rows}")
+    print(f"{summary} Durations are minutes and seconds.\n\n{HEADER}{rows}", end="")
 
 
 def print_lanes(names):
@@ -138,13 +163,13 @@ def print_lanes(names):
 match sys.argv[1:]:
     case ["hash"]:
         print(product_hash())
-    case ["list", "core" | "all" | "soak", *_]:
+    case ["list", tier, *_] if tier in TIERS:
         print_lanes(select(*sys.argv[2:]))
     case ["pending"]:
         print_lanes(pending())
     case ["add", _, _, _]:
         add(*sys.argv[2:])
-    case ["page"]:
-        write_page()
+    case ["report"]:
+        print_report()
     case _:
         sys.exit(__doc__)

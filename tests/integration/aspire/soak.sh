@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the test of the Aspire sample: its AppHost starts `raftqueue dev` and a web application, which completes a job and finds it
-# again after a restart on other ports. `make soak` runs it, because Aspire's packages are too large for every CI run.
+# again after a restart on other ports. It runs weekly, because Aspire's packages are too large for every CI run.
 # Usage: soak.sh. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks what the guides say about Quartz.NET and MassTransit, with the settings that it reads from the guides. MassTransit uses
-# its in-memory transport, so this does not test its SQS transport. Only `make soak` runs this suite.
+# its in-memory transport, so this does not test its SQS transport. This suite runs weekly.
 #
 # Needs the .NET SDK and curl. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1

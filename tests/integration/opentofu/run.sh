@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Manages SQS queues in a three-node cluster with OpenTofu and the AWS provider: apply, plan and destroy. Each command uses
-# another node. The provider polls for minutes, so only `make soak` runs this suite.
+# another node. The provider polls for minutes, so this suite runs only weekly.
 #
 # Needs micromamba, which installs both programs from conda-forge. Set RAFTQUEUE_OPENTOFU_PREFIX to a directory to keep that
 # installation between runs. Ends with "N passed, N failed".

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests the Python client with current frameworks and libraries, and runs the tests of the Django and FastAPI samples.
-# Only `make soak` runs this suite.
+# This suite runs weekly.
 #
 # Usage: run.sh [PATH…], where a path is a test file or a sample's folder, relative to the repository. Needs micromamba, npm,
 # curl, memcached and postgresql. Set RAFTQUEUE_PYTHON_APPS_PREFIX to a directory to keep the environment between runs.

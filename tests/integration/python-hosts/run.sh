@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a Django site that uses the Python client under gunicorn, uWSGI and uvicorn. Only `make soak` runs this suite.
+# Runs a Django site that uses the Python client under gunicorn, uWSGI and uvicorn. This suite runs weekly.
 #
 # Usage: run.sh [HOST…], with names from hosts.py. Needs micromamba, openssl and postgresql. Set RAFTQUEUE_PYTHON_HOSTS_PREFIX
 # to a directory to keep the environment between runs. Ends with "N passed, N failed".

@@ -47,7 +47,7 @@ public abstract class CeleryTests(ITestOutputHelper output, Sandbox shared, para
     [Suite("import", Tier.All)]
     public sealed class Debian(ITestOutputHelper output, Sandbox shared) : CeleryTests(output, shared);
 
-    [Suite("import-current", Tier.Soak)]
+    [Suite("import-current", Tier.Weekly)]
     public sealed class Current(ITestOutputHelper output, Sandbox shared)
         : CeleryTests(output, shared, "celery=5.6.3", "kombu=5.6.2");
 }

@@ -69,6 +69,6 @@ public abstract class RqTests(ITestOutputHelper output, Sandbox shared, params s
     [Suite("import", Tier.All)]
     public sealed class Debian(ITestOutputHelper output, Sandbox shared) : RqTests(output, shared);
 
-    [Suite("import-current", Tier.Soak)]
+    [Suite("import-current", Tier.Weekly)]
     public sealed class Current(ITestOutputHelper output, Sandbox shared) : RqTests(output, shared, "rq=2.4.1");
 }

@@ -13,14 +13,14 @@ public abstract class MySqlTests(ITestOutputHelper output, Database database, st
     [Suite("outbox", Tier.All)]
     public sealed class MariaDb(ITestOutputHelper output, Database database) : MySqlTests(output, database, "mariadb");
 
-    [Suite("outbox-mysql", Tier.Soak)]
+    [Suite("outbox-mysql", Tier.Weekly)]
     public sealed class Version5(ITestOutputHelper output, Database database) : MySqlTests(output, database, "mysql=5.7.20");
 
-    [Suite("outbox-mysql", Tier.Soak)]
+    [Suite("outbox-mysql", Tier.Weekly)]
     public sealed class Version8(ITestOutputHelper output, Database database)
         : MySqlTests(output, database, "mysql-server=8.0.19");
 
-    [Suite("outbox-mysql", Tier.Soak)]
+    [Suite("outbox-mysql", Tier.Weekly)]
     public sealed class Version9(ITestOutputHelper output, Database database)
         : MySqlTests(output, database, "mysql-server=9.6.0");
 }

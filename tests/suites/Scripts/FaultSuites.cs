@@ -7,7 +7,7 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
     private const string Machines = "root ip systemd-analyze curl jq python3";
     private const string Kubelet = $"{Network} micromamba containerd runc curl openssl jq python3";
 
-    // The rows of the overload suite take 40 minutes together, so the soak records them in three parts.
+    // Three runs of every overload row take 50 minutes, so they are recorded in three parts.
     private const string HttpsRows = "stall-https single-https batches-https slow-syncs-https healthy-https";
     private const string LargeRows = "large large-failover";
 
@@ -67,16 +67,19 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
         Script("jepsen-style-tests/faults/gray/run.sh", needs: $"{Network} {Clients} gcc strace micromamba");
 
     [Fact, Suite("overload", Tier.All, LastTier = Tier.All, Lane = Lane.Alone)]
-    public void Overload() => RunOverload("stall stall-https single batches teams healthy messages slow-syncs");
+    public void Overload() => RunOverload("--runs 3 stall stall-https single batches teams many-cores healthy messages slow-syncs");
 
-    [Fact, Suite("overload-long", Tier.Soak, Lane = Lane.Alone)]
-    public void OverloadLong() => RunOverload($"--except {HttpsRows} {LargeRows}");
+    [Fact, Suite("overload-once", Tier.Soak, LastTier = Tier.Soak, Lane = Lane.Alone)]
+    public void OverloadOnce() => RunOverload("--runs 1");
 
-    [Fact, Suite("overload-https", Tier.Soak, Lane = Lane.Alone)]
-    public void OverloadHttps() => RunOverload(HttpsRows);
+    [Fact, Suite("overload-long", Tier.Weekly, Lane = Lane.Alone)]
+    public void OverloadLong() => RunOverload($"--runs 3 --except {HttpsRows} {LargeRows}");
 
-    [Fact, Suite("overload-large", Tier.Soak, Lane = Lane.Alone)]
-    public void OverloadLarge() => RunOverload(LargeRows);
+    [Fact, Suite("overload-https", Tier.Weekly, Lane = Lane.Alone)]
+    public void OverloadHttps() => RunOverload($"--runs 3 {HttpsRows}");
+
+    [Fact, Suite("overload-large", Tier.Weekly, Lane = Lane.Alone)]
+    public void OverloadLarge() => RunOverload($"--runs 3 {LargeRows}");
 
     [Fact, Suite("power-loss", Tier.All, LastTier = Tier.All)]
     public void PowerLoss() => Script("jepsen-style-tests/faults/power-loss/run.sh --short", needs: Disks);
@@ -84,16 +87,16 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
     [Fact, Suite("power-loss-long", Tier.Soak)]
     public void PowerLossLong() => Script("jepsen-style-tests/faults/power-loss/run.sh", needs: Disks);
 
-    [Fact, Suite("systemd", Tier.All, LastTier = Tier.All)]
+    [Fact, Suite("systemd", Tier.All, LastTier = Tier.Soak)]
     public void Systemd() => Script("jepsen-style-tests/faults/systemd/run.sh --short", needs: Machines);
 
-    [Fact, Suite("systemd-long", Tier.Soak)]
+    [Fact, Suite("systemd-long", Tier.Weekly)]
     public void SystemdLong() => Script("jepsen-style-tests/faults/systemd/run.sh", needs: Machines);
 
-    [Fact, Suite("kubernetes", Tier.All, LastTier = Tier.All)]
+    [Fact, Suite("kubernetes", Tier.All, LastTier = Tier.Soak)]
     public void Kubernetes() => Script("jepsen-style-tests/faults/kubernetes/run.sh --short", needs: Kubelet);
 
-    [Fact, Suite("kubernetes-long", Tier.Soak)]
+    [Fact, Suite("kubernetes-long", Tier.Weekly)]
     public void KubernetesLong() => Script("jepsen-style-tests/faults/kubernetes/run.sh", needs: Kubelet);
 
     [Fact, Suite("compose", Tier.All)]
@@ -108,6 +111,6 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
     [Fact, Suite("scale", Tier.Soak, Lane = Lane.Alone)]
     public void Scale() => Script("tests/benchmarks/scale/run.sh");
 
-    private void RunOverload(string rows) =>
-        Script($"jepsen-style-tests/faults/overload/run.sh --runs 3 {rows}", needs: $"{Network} {Clients} gcc openssl");
+    private void RunOverload(string arguments) =>
+        Script($"jepsen-style-tests/faults/overload/run.sh {arguments}", needs: $"{Network} {Clients} gcc openssl");
 }

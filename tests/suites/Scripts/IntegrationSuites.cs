@@ -19,7 +19,7 @@ public sealed class IntegrationSuites(ITestOutputHelper output) : ScriptSuite(ou
     [Fact, Suite("examples", Tier.All)]
     public void Examples() => Script("tests/integration/examples/run.sh", needs: Clients);
 
-    [Fact, Suite("frameworks", Tier.All)]
+    [Fact, Suite("frameworks", Tier.Weekly)]
     public void Frameworks() => Script("tests/integration/frameworks/run.sh", needs: $"{Celery} npm");
 
     [Fact, Suite("guides", Tier.All)]
@@ -40,7 +40,7 @@ public sealed class IntegrationSuites(ITestOutputHelper output) : ScriptSuite(ou
     [Fact, Suite("samples", Tier.All)]
     public void Samples() => Script("tests/integration/samples/run.sh", needs: $"{Clients} jq python3-fastapi python3-uvicorn");
 
-    [Fact, Suite("languages", Tier.Soak)]
+    [Fact, Suite("languages", Tier.Weekly)]
     public void Languages() => Script("tests/integration/samples/languages.sh");
 
     [Fact, Suite("smoke", Tier.All)]
@@ -53,10 +53,10 @@ public sealed class IntegrationSuites(ITestOutputHelper output) : ScriptSuite(ou
     [Fact, Suite("site", Tier.Soak)]
     public void Site() => Script("tests/integration/site/run.sh", needs: "git python3 npm chromium");
 
-    [Fact, Suite("opentofu", Tier.Soak, Lane = Lane.Side)]
+    [Fact, Suite("opentofu", Tier.Weekly, Lane = Lane.Side)]
     public void Opentofu() => Script("tests/integration/opentofu/run.sh", needs: "micromamba");
 
-    [Fact, Suite("platform", Tier.Soak)]
+    [Fact, Suite("platform", Tier.Weekly)]
     public void Platform() => Script("tests/integration/platform/run.sh", needs: "micromamba curl python3 openssl");
 
     [Fact, Suite("pushers", Tier.Soak)]

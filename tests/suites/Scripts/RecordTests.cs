@@ -6,12 +6,14 @@ namespace RaftQueue.Suites.Scripts;
 [Suite("runner", Tier.Core)]
 public sealed class RecordTests(ITestOutputHelper output) : SuiteTest(output)
 {
+    private const string ChartValues = "cluster-config/helm/values.yaml";
+
     private int _soakMinutes = 60;
 
     [Theory]
     [InlineData(Tier.Core)]
     [InlineData(Tier.All)]
-    [InlineData(Tier.Soak)]
+    [InlineData(Tier.Weekly)]
     public void ATierAndItsPartsListEverySuiteInItsLane(Tier tier)
     {
         IEnumerable<string> expected =
@@ -34,6 +36,34 @@ public sealed class RecordTests(ITestOutputHelper output) : SuiteTest(output)
     }
 
     [Theory]
+    [InlineData("image: raftqueue:1.1.0\n", false)]
+    [InlineData("image: raftqueue:1.0.0\nreplicas: 5\n", true)]
+    public void TheSoakRunsALongFormOnlyIfItsSubjectHasChanged(string values, bool isLong)
+    {
+        CreateRepository();
+        Write(ChartValues, values);
+        string[] pending = Pending();
+        Assert.Equal(isLong, pending.Contains("kubernetes-long"));
+        Assert.Equal(!isLong, pending.Contains("kubernetes"));
+        Assert.Contains("overload-once", pending);
+        Assert.Empty(pending.Intersect(["overload-long", "aspire"]));
+    }
+
+    [Fact]
+    public void WithoutThePreviousReleaseTheSoakRunsEveryLongForm()
+    {
+        CreateRepository();
+        string[] usual = Pending();
+        Write("tests/previous-release.txt", $"1.0.0 {new string('1', 40)}\n");
+        string[] pending = Pending();
+        Assert.Equal(["kubernetes", "overload-once", "previous-logs", "systemd"], usual.Except(pending));
+        Assert.Equal(
+            "kubernetes-long overload-https overload-large overload-long previous-logs-long programs systemd-long temporal",
+            string.Join(' ', pending.Except(usual))
+        );
+    }
+
+    [Theory]
     [InlineData(2, 2, 0, false)]
     [InlineData(2, 2, 1, true)]
     [InlineData(2, 1, 0, true)]
@@ -46,18 +76,12 @@ public sealed class RecordTests(ITestOutputHelper output) : SuiteTest(output)
     }
 
     [Fact]
-    public void ThePageCarriesTheRecordUntilTheProductChanges()
+    public void TheRecordHoldsUntilTheProductChanges()
     {
         CreateRepository();
         Record(total: 2, passed: 1, exitCode: 1);
         Record(total: 2, passed: 2, exitCode: 0);
-        Suites("page");
-        Directory.Delete(Scratch.Path("out"), recursive: true);
-        Assert.Contains(
-            "| long-tests-x5 | passed | 1:05 | 2 |  | 1 |",
-            File.ReadAllText(Scratch.Path("docs/internals/release-tests.md")),
-            StringComparison.Ordinal
-        );
+        Assert.Contains("| long-tests-x5 | passed | 1:05 | 2 |  | 1 |", Suites("report"), StringComparison.Ordinal);
 
         Write("src/README.md", "changed");
         Assert.False(IsPending());
@@ -71,21 +95,15 @@ public sealed class RecordTests(ITestOutputHelper output) : SuiteTest(output)
         CreateRepository();
         Assert.False(IsPending("long-tests"));
         Record(total: 2, passed: 1, exitCode: 1, "long-tests");
-        Suites("page");
-        Directory.Delete(Scratch.Path("out"), recursive: true);
         Assert.True(IsPending("long-tests"));
     }
 
     [Fact]
-    public void AnOlderPassOnThisMachineDoesNotHideAFailureOnThePage()
+    public void AnOlderPassDoesNotHideAFailure()
     {
         CreateRepository();
         Record(total: 2, passed: 2, exitCode: 0);
-        string record = Assert.Single(Directory.GetFiles(Scratch.Path("out/records")));
-        string passed = File.ReadAllText(record);
         Record(total: 2, passed: 1, exitCode: 1);
-        Suites("page");
-        File.WriteAllText(record, passed);
         Assert.True(IsPending());
 
         Record(total: 2, passed: 2, exitCode: 0);
@@ -103,11 +121,17 @@ public sealed class RecordTests(ITestOutputHelper output) : SuiteTest(output)
 
     private void CreateRepository()
     {
-        foreach (string folder in (string[])["src", "docs/internals", "out/suites"])
+        foreach (string folder in (string[])["src", "tests", "cluster-config/helm", "out/suites"])
             Directory.CreateDirectory(Scratch.Path(folder));
+        Directory.CreateSymbolicLink(Scratch.Path("tests/suites"), Path.Combine(Root, "tests/suites"));
         Write("src/Program.cs", "");
-        Write("docs/internals/release-tests.md", "## Results\n");
-        Run($"git init -q {Scratch.Path(".")}");
+        Write("Directory.Build.props", "<Version>1.1.0</Version>");
+        Write(ChartValues, "image: raftqueue:1.0.0\n");
+        string[] git = ["git", "-C", Scratch.Path("."), "-c", "user.name=Test", "-c", "user.email=test@example.org"];
+        Run($"{git} init -q");
+        Run($"{git} add .");
+        Run($"{git} commit -q --no-gpg-sign -m Release");
+        Write("tests/previous-release.txt", $"# The releases\n1.0.0 {Run($"{git} rev-parse HEAD")}\n");
     }
 
     private void Record(int total, int passed, int exitCode, string name = "long-tests-x5")
@@ -116,7 +140,9 @@ public sealed class RecordTests(ITestOutputHelper output) : SuiteTest(output)
         Suites("add", name, "65", $"{exitCode}");
     }
 
-    private bool IsPending(string name = "long-tests-x5") => Suites("pending").Contains($"{name} ", StringComparison.Ordinal);
+    private bool IsPending(string name = "long-tests-x5") => Pending().Contains(name);
+
+    private string[] Pending() => [.. Suites("pending").Split('\n').Select(line => line.Split(' ')[0])];
 
     private string Suites(params string[] arguments) =>
         Run($"env -C {Scratch.Path(".")} SOAK_MINUTES={_soakMinutes} {Root}/tests/scripts/suites.py {arguments}");

@@ -12,8 +12,8 @@ public abstract class ScriptSuite(ITestOutputHelper output) : SuiteTest(output)
 
     protected virtual string LogPath => Path.Combine(Root, "out", "suites", $"{TestCase.Traits["Suite"][0]}.log");
 
-    // SOAK_MINUTES can make a suite of the last tier arbitrarily long.
-    private TimeSpan Timeout => TimeSpan.FromHours(TestCase.Traits["Tier"] is ["soak"] ? 48 : 1);
+    // SOAK_MINUTES can make a suite of the last two tiers arbitrarily long.
+    private TimeSpan Timeout => TimeSpan.FromHours(TestCase.Traits["Tier"] is ["soak" or "weekly", ..] ? 48 : 1);
 
     /// <summary>Runs a shell command that must succeed, and end with "N passed, 0 failed" for a positive N.</summary>
     protected void Script(string command, string needs = "") =>

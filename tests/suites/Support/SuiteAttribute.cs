@@ -15,7 +15,7 @@ internal sealed class SuiteAttribute(string name, Tier tier) : Attribute, ITrait
     public Tier Tier => tier;
 
     /// <summary>For a short form, the last tier that does not have its long form.</summary>
-    public Tier LastTier { get; init; } = Tier.Soak;
+    public Tier LastTier { get; init; } = Tier.Weekly;
 
     public Lane Lane { get; init; }
 

@@ -6,4 +6,7 @@ public enum Tier
     Core,
     All,
     Soak,
+
+    /// <summary>Other people's frameworks, and the long forms that the soak runs only if their subject has changed.</summary>
+    Weekly,
 }

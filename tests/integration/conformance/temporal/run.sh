@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the generated programs as workflows on a Temporal development server, and compares them with the model against which the
-# conformance suite checks our workers. Only `make soak` runs this suite.
+# conformance suite checks our workers. This suite runs weekly, and in the soak if the code for steps has changed.
 #
 # Usage: run.sh [--programs N] [--seed N]. Needs micromamba, node and npm. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../../.." || exit 1

@@ -5,10 +5,10 @@ public sealed class CompatibilitySuites(ITestOutputHelper output) : ScriptSuite(
     [Fact, Suite("previous-packages", Tier.All)]
     public void PreviousPackages() => Script("jepsen-style-tests/compatibility/packages.sh", needs: "git");
 
-    [Fact, Suite("previous-logs", Tier.All, LastTier = Tier.All)]
+    [Fact, Suite("previous-logs", Tier.All, LastTier = Tier.Soak)]
     public void PreviousLogs() => Script("jepsen-style-tests/compatibility/logs.sh 40", needs: "git");
 
-    [Fact, Suite("previous-logs-long", Tier.Soak)]
+    [Fact, Suite("previous-logs-long", Tier.Weekly)]
     public void PreviousLogsLong() =>
         Script("jepsen-style-tests/compatibility/logs.sh $((8 * ${SOAK_MINUTES:-60}))", needs: "git");
 

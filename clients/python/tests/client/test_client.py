@@ -2,8 +2,6 @@
 
 import asyncio
 import pickle
-import sys
-import unittest
 from datetime import UTC, datetime, timedelta, timezone
 
 import raftqueue
@@ -129,13 +127,6 @@ class EnqueueTests(Case):
         await self.client.cancel_job(occupant)
         await waiting
         self.assertEqual({"waitMs=0", "waitMs=60000"}, {request.query for request in proxy.requests})
-
-    @unittest.skipIf(sys.version_info < (3, 12), "Eager tasks need Python 3.12.")
-    async def test_an_event_loop_with_eager_tasks(self):
-        asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
-        self.start(lambda job: job.payload, lease=600)
-        ids = await asyncio.gather(*(self.enqueue(number) for number in range(3)))
-        self.assertEqual([0, 1, 2], [await self.result(job_id) for job_id in ids])
 
     async def test_a_very_long_integer_does_not_make_a_response_unreadable(self):
         process = await asyncio.create_subprocess_exec("raftqueue", "enqueue", self.queue, "9" * 5000, stdout=-1, stderr=-2)

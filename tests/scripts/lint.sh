@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Checks the code that is not C#: Prettier for all JavaScript and TypeScript, the TypeScript compiler for the dashboard, Ruff for
-# all Python, ShellCheck for the shell scripts, and actionlint for the workflows. With --fix, it first formats the code and
-# applies Ruff's safe fixes.
+# Checks the code that is not C#: Prettier for all JavaScript and TypeScript, Oxlint for the files that .oxlintignore does not
+# list, the TypeScript compiler for the dashboard, Ruff for all Python, ShellCheck for the shell scripts, and actionlint for the
+# workflows. With --fix, it first formats the code and applies Ruff's safe fixes.
 #
 # Usage: lint.sh [--fix]. Needs git, node, npm, and either the last three tools or micromamba, which installs them in out/tools.
 # Ends with "N passed, N failed".
@@ -15,7 +15,7 @@ on_failure() { head -n 60 "$scratch/output"; }
 
 quietly() { "$@" >"$scratch/output" 2>&1; }
 
-quietly tests/scripts/node-tools.sh || abort "npm installs Prettier and TypeScript" "$scratch/output"
+quietly tests/scripts/node-tools.sh || abort "npm installs Prettier, Oxlint and TypeScript" "$scratch/output"
 
 # Findings differ between versions, so another version on the PATH is used only if the pinned one cannot be installed.
 require_tool() { # require_tool NAME VERSION
@@ -34,6 +34,17 @@ check_shell_scripts() {
     xargs shellcheck --check-sourced --format gcc | sort -u
 }
 
+lint_new_scripts() { oxlint --ignore-path .oxlintignore --no-error-on-unmatched-pattern --format unix; }
+
+# Oxlint also succeeds if its settings exclude every file, so it must find the mistakes in a new test and a new source file.
+finds_mistakes() (
+  mkdir -p "$scratch"/clients/typescript/{src,test} && cp .oxlintrc.json .oxlintignore "$scratch" && cd "$scratch" || exit
+  echo 'misspelled();' >clients/typescript/test/new.test.mjs
+  echo 'export const value: any = 1;' | tee clients/typescript/src/{new,index}.ts
+  ! lint_new_scripts >mistakes && cat mistakes &&
+    grep -q 'new.test.mjs.*no-undef' mistakes && grep -q 'new.ts.*no-explicit-any' mistakes && ! grep -q index.ts mistakes
+)
+
 require_tool ruff 0.16.9
 require_tool shellcheck 0.11.0
 require_tool actionlint 1.7.12
@@ -46,6 +57,8 @@ if [ "$*" = --fix ]; then
 fi
 
 check "JavaScript and TypeScript are formatted (make format)" quietly prettier --check "$scripts"
+check "new JavaScript and TypeScript files pass Oxlint" quietly lint_new_scripts
+check "Oxlint finds mistakes in new files, and skips the listed ones" quietly finds_mistakes
 check "the dashboard has no type errors" quietly tsc --project tests/integration/dashboard
 check "Python is formatted (make format)" quietly ruff format --check
 check "Python passes Ruff's rules" quietly ruff check

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs TypeScript and Prettier in clients/typescript/node_modules, unless the locked versions are already there. Suites may
-# run this at the same time.
+# Installs TypeScript, Prettier and Oxlint in clients/typescript/node_modules, unless the locked versions are already there.
+# Suites may run this at the same time.
 #
 # Usage: node-tools.sh. Needs node and npm.
 set -euo pipefail

@@ -67,7 +67,8 @@ public sealed class FaultSuites(ITestOutputHelper output) : ScriptSuite(output)
         Script("jepsen-style-tests/faults/gray/run.sh", needs: $"{Network} {Clients} gcc strace micromamba");
 
     [Fact, Suite("overload", Tier.All, LastTier = Tier.All, Lane = Lane.Alone)]
-    public void Overload() => RunOverload("--runs 3 stall stall-https single batches teams many-cores healthy messages slow-syncs");
+    public void Overload() =>
+        RunOverload("--runs 3 stall stall-https single batches teams many-cores healthy messages slow-syncs");
 
     [Fact, Suite("overload-once", Tier.Soak, LastTier = Tier.Soak, Lane = Lane.Alone)]
     public void OverloadOnce() => RunOverload("--runs 1");

@@ -161,13 +161,12 @@
     - href: ../CHANGELOG.md
 - name: Contribute
   items:
-    - href: ../CONTRIBUTING.md
-    - href: ../SECURITY.md
+    - href: ../.github/CONTRIBUTING.md
+    - href: ../.github/SECURITY.md
     - href: ../src/README.md
     - href: internals/architecture.md
     - href: internals/development.md
     - href: internals/releasing.md
-    - href: internals/release-tests.md
     - href: internals/publishing.md
     - href: internals/formats.md
     - href: internals/command-costs.md

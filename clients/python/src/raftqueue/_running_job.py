@@ -14,8 +14,7 @@ from ._errors import PermanentError, native_field
 from ._invocation import Ending, Invocation, batch_entries
 from ._logs import LogBuffer, logger
 from ._management.messages import Message
-from ._middleware.enqueuing import defer, enqueuing
-from ._middleware.middleware import Middleware
+from ._middleware.enqueuing import EnqueueMiddleware, defer, enqueuing
 from ._models import Dependency, Job, Json, job_fields
 from ._options import ENCODING_ERRORS, Duration, JobOptions, NewJob, encode
 from ._outcomes import UNHANDLED, is_success
@@ -49,7 +48,7 @@ class RunningJob(Job, StepMethods):
 
     _run: Run | None = None
     _resumable: ResumableRun | None = None
-    _middleware: Sequence[Middleware] = ()
+    _middleware: Sequence[EnqueueMiddleware] = ()
     _batch: "Batch | None" = None
     _batch_context: contextvars.Context | None = None
     _has_discarded_progress = False

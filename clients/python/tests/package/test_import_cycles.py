@@ -22,6 +22,4 @@ def imports_of(file):
 class ImportTests(unittest.TestCase):
     def test_the_modules_have_no_cycles(self):
         graph = {module: set(imports_of(file)) for module, file in FILES.items()}
-        # The only exception is an annotation: middleware receives a job, which passes its follow-up jobs to middleware.
-        graph["raftqueue._middleware.middleware"].remove("raftqueue._running_job")
         TopologicalSorter(graph).prepare()  # Raises an error that lists the cycle.

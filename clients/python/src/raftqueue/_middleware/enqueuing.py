@@ -1,17 +1,23 @@
 """Passes new jobs through middleware."""
 
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass, field
+from typing import Protocol
 
 from .._models import EnqueuedJob, Json
-from .middleware import Middleware
 from .outgoing_job import OutgoingJob
+
+
+class EnqueueMiddleware(Protocol):
+    """The half of `Middleware` that does not depend on `RunningJob`, which enqueues jobs itself."""
+
+    def enqueue(self, queue: str, jobs: Sequence[OutgoingJob], /) -> AbstractContextManager[object]: ...
 
 
 @contextmanager
 def enqueuing(
-    middleware: Sequence[Middleware], queue: str, jobs: Sequence[Json], *, deferred: bool = False
+    middleware: Sequence[EnqueueMiddleware], queue: str, jobs: Sequence[Json], *, deferred: bool = False
 ) -> Iterator[list[OutgoingJob]]:
     """Enters the middleware, and applies its changes to `jobs`."""
     outgoing = [
@@ -43,7 +49,7 @@ def enqueuing(
     raise RuntimeError("A middleware suppressed the exception of an enqueue, so the call has no result.")
 
 
-def defer(middleware: Sequence[Middleware], queue: str, job: Json) -> None:
+def defer(middleware: Sequence[EnqueueMiddleware], queue: str, job: Json) -> None:
     """Lets the middleware change a job that is enqueued later."""
     with enqueuing(middleware, queue, [job], deferred=True):
         pass
@@ -58,7 +64,9 @@ class Sending:
 
 
 @contextmanager
-def sending(middleware: Sequence[Middleware], queue: str, jobs: Sequence[Json], idempotency_key: str | None) -> Iterator[Sending]:
+def sending(
+    middleware: Sequence[EnqueueMiddleware], queue: str, jobs: Sequence[Json], idempotency_key: str | None
+) -> Iterator[Sending]:
     """Enters the middleware around a client's call."""
     traced_by_caller = ["traceparent" in job.get("headers", ()) for job in jobs]
     with enqueuing(middleware, queue, jobs) as outgoing:

@@ -2,12 +2,9 @@
 
 from collections.abc import Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from typing import TYPE_CHECKING
 
+from .._running_job import RunningJob
 from .outgoing_job import OutgoingJob
-
-if TYPE_CHECKING:
-    from .._running_job import RunningJob
 
 
 class Middleware:
@@ -25,7 +22,7 @@ class Middleware:
         """
         return nullcontext()
 
-    def handle(self, job: "RunningJob") -> AbstractContextManager[object]:
+    def handle(self, job: RunningJob) -> AbstractContextManager[object]:
         """Returns a context manager that the handler's thread or task enters around the handler.
 
         It sees the exception that ends the run. `JobSuspended` and `asyncio.CancelledError` are not instances of `Exception`,

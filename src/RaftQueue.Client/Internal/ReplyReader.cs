@@ -5,9 +5,9 @@ using System.Text.Json.Serialization.Metadata;
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Parses responses that contain one item per job, in a third of the time of <see cref="ClientJson"/>, which boxes every member
-/// of a record with <c>init</c> accessors. This reader only knows the common members. An item with any other member falls back to
-/// <see cref="ClientJson"/>, so adding a member requires no change here.
+/// Parses responses that contain one item per job. With <see cref="ClientJson"/>, which boxes every member of a record with
+/// <c>init</c> accessors, a worker with empty handlers needs about 75% more CPU time per job. This reader only knows the common
+/// members. An item with any other member falls back to <see cref="ClientJson"/>, so adding a member requires no change here.
 /// </summary>
 /// <remarks>
 /// Throws <see cref="JsonException"/>, <see cref="InvalidOperationException"/> or <see cref="FormatException"/> if the response

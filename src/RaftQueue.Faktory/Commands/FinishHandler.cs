@@ -58,14 +58,6 @@ internal static class FinishHandler
             }
         }
 
-        return Truncate(Encoding.UTF8.GetBytes(text.ToString()));
-    }
-
-    private static byte[] Truncate(byte[] utf8)
-    {
-        int end = Math.Min(utf8.Length, JobLimits.MaxErrorBytes);
-        while (end < utf8.Length && (utf8[end] & 0xC0) == 0x80)
-            end--; // Do not split a UTF-8 character.
-        return utf8[..end];
+        return TextRules.Truncate(Encoding.UTF8.GetBytes(text.ToString()), JobLimits.MaxErrorBytes).ToArray();
     }
 }

@@ -36,12 +36,8 @@ internal static class MissingDependencies
             return body.ToArray();
         using var copy = new PooledBuffer();
         var rewriter = new Rewriter(body, copy);
-        for (int i = 0; i < command.Count; i++)
-        {
-            Invariant.That(JobSpec.TryRead(ref command.Jobs, out JobSpec job), "the jobs of a valid command can be read");
-            rewriter.Replace(job.DependsOn, missing, keepsShards: false);
-        }
-
+        for (var jobs = command.ReadJobs(); jobs.MoveNext(); )
+            rewriter.Replace(jobs.Current.DependsOn, missing, keepsShards: false);
         return rewriter.Finish();
     }
 

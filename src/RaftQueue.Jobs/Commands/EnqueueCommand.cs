@@ -1,4 +1,5 @@
 using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Commands;
 
@@ -32,9 +33,7 @@ public ref struct EnqueueCommand
     /// </summary>
     public bool HasNewWork;
 
-    /// <summary>
-    /// A reader positioned at the first job. Copy it, and read <see cref="Count"/> jobs with <see cref="JobSpec.TryRead"/>.
-    /// </summary>
+    /// <summary>A reader positioned at the first job.</summary>
     public MessagePackReader Jobs;
 
     public static void WriteStart(
@@ -86,5 +85,25 @@ public ref struct EnqueueCommand
         queue = default;
         return CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out _, out _)
             && reader.TryReadQueueName(out queue);
+    }
+
+    public readonly JobReader ReadJobs() => new(Jobs, Count);
+
+    /// <summary>Enumerates the jobs that <see cref="TryRead"/> has validated.</summary>
+    public ref struct JobReader(MessagePackReader jobs, int count)
+    {
+        private MessagePackReader _reader = jobs;
+
+        public JobSpec Current;
+
+        public int Index { get; private set; } = -1;
+
+        public bool MoveNext()
+        {
+            if (++Index >= count)
+                return false;
+            Invariant.That(JobSpec.TryRead(ref _reader, out Current), "the jobs were already validated");
+            return true;
+        }
     }
 }

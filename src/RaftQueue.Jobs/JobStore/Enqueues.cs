@@ -1,6 +1,5 @@
 using RaftQueue.Jobs.Statistics;
 using RaftQueue.MessagePack;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
@@ -71,13 +70,19 @@ internal sealed partial class Enqueues(
         if (command.HasDependencies)
             PrepareDependencies(command);
         ulong owner = occurrence is null ? _state.Caller.Owner : 0;
-        MessagePackReader jobs = command.Jobs;
-        for (int i = 0; i < command.Count; i++)
+        for (var jobs = command.ReadJobs(); jobs.MoveNext(); )
         {
-            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
             if (occurrence is { } run && _state.Gates.AlignsScheduleWindows)
-                spec.UniqueWindowMs = run.RemainingWindowMs(spec.UniqueWindowMs, _entry.Now);
-            Enqueue(queue, ref spec, occurrence?.Schedule, occurrence?.TimeMs ?? 0, owner, out bool isNew, out bool? replaced);
+                jobs.Current.UniqueWindowMs = run.RemainingWindowMs(jobs.Current.UniqueWindowMs, _entry.Now);
+            Enqueue(
+                queue,
+                ref jobs.Current,
+                occurrence?.Schedule,
+                occurrence?.TimeMs ?? 0,
+                owner,
+                out bool isNew,
+                out bool? replaced
+            );
             if (_entry.NeedsResult)
                 WriteResult(writer, command.Single, isNew, replaced);
             if (command.HasDependencies)
@@ -214,13 +219,11 @@ internal sealed partial class Enqueues(
             }
 
             HashSet<byte[]>? earlier = command.Count > 1 ? new(new NameComparer()) : null;
-            MessagePackReader jobs = command.Jobs;
-            for (int i = 0; i < command.Count; i++)
+            for (var jobs = command.ReadJobs(); jobs.MoveNext(); )
             {
-                Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-                ReadOnlySpan<byte> key = KeyOf(queue, spec);
+                ReadOnlySpan<byte> key = KeyOf(queue, jobs.Current);
                 bool isRepeated = !key.IsEmpty && earlier?.Add(key.ToArray()) == false;
-                if (spec.OnConflict != ConflictChoice.Reject || spec.UniqueKey.IsEmpty)
+                if (jobs.Current.OnConflict != ConflictChoice.Reject || jobs.Current.UniqueKey.IsEmpty)
                     continue;
                 long holder = queue is null ? 0 : current.FindHolder(queue, key);
                 if (holder == 0 && !isRepeated)
@@ -228,7 +231,7 @@ internal sealed partial class Enqueues(
                 if (pass == 0)
                     rejections++;
                 else if (_entry.NeedsResult)
-                    WriteRejection(writer, i, holder, ResultCode.UniqueConflict);
+                    WriteRejection(writer, jobs.Index, holder, ResultCode.UniqueConflict);
             }
         }
 
@@ -242,16 +245,14 @@ internal sealed partial class Enqueues(
     private bool IsAnyMissing(scoped in EnqueueCommand command)
     {
         var rows = new List<(int Index, Dependency Missing)>();
-        MessagePackReader jobs = command.Jobs;
-        for (int i = 0; i < command.Count; i++)
+        for (var jobs = command.ReadJobs(); jobs.MoveNext(); )
         {
-            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-            if (spec.DependsOn.IsEmpty)
+            if (jobs.Current.DependsOn.IsEmpty)
                 continue;
-            if (spec.OnConflict != ConflictChoice.Replace && IsHeld(_queues.Find(command.Queue), spec))
+            if (jobs.Current.OnConflict != ConflictChoice.Replace && IsHeld(_queues.Find(command.Queue), jobs.Current))
                 continue;
-            if (dependents.IsAnyMissing(spec.DependsOn, i, out Dependency missing))
-                rows.Add((i, missing));
+            if (dependents.IsAnyMissing(jobs.Current.DependsOn, jobs.Index, out Dependency missing))
+                rows.Add((jobs.Index, missing));
         }
 
         if (rows.Count == 0)
@@ -282,14 +283,14 @@ internal sealed partial class Enqueues(
             return false;
         var check = new ReplacementCheck(_state, this, current, dependents);
         var rows = new List<(int Index, long Holder, ResultCode Code)>();
-        MessagePackReader jobs = command.Jobs;
-        for (int i = 0; i < command.Count; i++)
+        for (var jobs = command.ReadJobs(); jobs.MoveNext(); )
         {
-            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-            if (command.HasRejectableReplacement && !check.TryAdd(command.Queue, spec, freed: 0, out long holder))
-                rows.Add((i, holder, ResultCode.UniqueConflict));
-            else if (checksMessages && FindHolderWithMessages(_queues.Find(command.Queue), spec) is not 0 and long recipient)
-                rows.Add((i, recipient, ResultCode.HasMessages));
+            if (command.HasRejectableReplacement && !check.TryAdd(command.Queue, jobs.Current, freed: 0, out long holder))
+                rows.Add((jobs.Index, holder, ResultCode.UniqueConflict));
+            else if (
+                checksMessages && FindHolderWithMessages(_queues.Find(command.Queue), jobs.Current) is not 0 and long recipient
+            )
+                rows.Add((jobs.Index, recipient, ResultCode.HasMessages));
         }
 
         if (rows.Count > 0 && _entry.NeedsResult)
@@ -317,11 +318,11 @@ internal sealed partial class Enqueues(
 
     private bool IsAnyForbidden(scoped in EnqueueCommand command)
     {
-        MessagePackReader jobs = command.Jobs;
-        for (int i = 0; i < command.Count && _state.Caller.IsRestricted; i++)
+        if (!_state.Caller.IsRestricted)
+            return false;
+        for (var jobs = command.ReadJobs(); jobs.MoveNext(); )
         {
-            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-            if (_state.Caller.IsAnyForbidden(spec.DependsOn))
+            if (_state.Caller.IsAnyForbidden(jobs.Current.DependsOn))
                 return true;
         }
 
@@ -333,12 +334,10 @@ internal sealed partial class Enqueues(
     /// </summary>
     private void PrepareDependencies(scoped in EnqueueCommand command)
     {
-        MessagePackReader jobs = command.Jobs;
-        for (int i = 0; i < command.Count; i++)
+        for (var jobs = command.ReadJobs(); jobs.MoveNext(); )
         {
-            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-            dependents.Subscriptions.Want(spec.DependsOn);
-            NoteReferences(spec.DependsOn);
+            dependents.Subscriptions.Want(jobs.Current.DependsOn);
+            NoteReferences(jobs.Current.DependsOn);
         }
 
         dependents.Subscriptions.Begin(holdsJobs: static _ => true);
@@ -532,11 +531,9 @@ internal sealed partial class Enqueues(
     private int CountNew(QueueState queue, scoped in EnqueueCommand command, bool isReadOnly)
     {
         int created = 0;
-        MessagePackReader jobs = command.Jobs;
-        for (int i = 0; i < command.Count; i++)
+        for (var jobs = command.ReadJobs(); jobs.MoveNext(); )
         {
-            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-            ReadOnlySpan<byte> key = KeyOf(queue, spec);
+            ReadOnlySpan<byte> key = KeyOf(queue, jobs.Current);
             if (key.IsEmpty || (isReadOnly ? _keys.Find(queue.Page.Value, key) : current.FindHolder(queue, key)) == 0)
                 created++;
         }

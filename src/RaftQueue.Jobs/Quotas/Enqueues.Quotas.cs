@@ -1,6 +1,3 @@
-using RaftQueue.MessagePack;
-using RaftQueue.Primitives;
-
 namespace RaftQueue.Jobs;
 
 internal sealed partial class Enqueues
@@ -36,14 +33,12 @@ internal sealed partial class Enqueues
             return ResultCode.Ok;
         long bytes = 0;
         HashSet<ulong>? keys = null;
-        MessagePackReader jobs = command.Jobs;
-        for (int i = 0; i < command.Count; i++)
+        for (var jobs = command.ReadJobs(); jobs.MoveNext(); )
         {
-            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-            ReadOnlySpan<byte> key = KeyOf(queue, spec);
+            ReadOnlySpan<byte> key = KeyOf(queue, jobs.Current);
             bool isRepeated = !key.IsEmpty && !(keys ??= []).Add(_keys.HashOf(queue?.Page.Value ?? 0, key));
-            if (!isRepeated || spec.OnConflict == ConflictChoice.Replace || spec.ParentRevision > 0)
-                bytes += GrowthOf(queue, spec);
+            if (!isRepeated || jobs.Current.OnConflict == ConflictChoice.Replace || jobs.Current.ParentRevision > 0)
+                bytes += GrowthOf(queue, jobs.Current);
         }
 
         if (command.HasNewWork)

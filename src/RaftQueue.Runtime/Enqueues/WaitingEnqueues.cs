@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using RaftQueue.Jobs;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
@@ -15,7 +16,7 @@ internal sealed class WaitingEnqueues(ShardApply apply)
     private readonly List<WaitingEnqueue> _waiting = [];
 
     // per queue, the free capacity at the last check, minus the jobs of the enqueues that were allowed to proceed since
-    private readonly Dictionary<byte[], long> _capacity = new(QueueNameComparer.Instance);
+    private readonly Dictionary<byte[], long> _capacity = new(new NameComparer());
     private long _checkAt;
     private bool _endsWaits;
 

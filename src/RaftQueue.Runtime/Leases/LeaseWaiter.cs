@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
@@ -84,20 +83,4 @@ internal sealed class WaitingQueue(byte[] name) : LinkedList<LeaseWaiter>
     /// different jobs.
     /// </summary>
     public long InFlightJobs { get; set; }
-}
-
-/// <summary>Compares queue names as bytes and supports lookup by span.</summary>
-internal sealed class QueueNameComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
-{
-    public static readonly QueueNameComparer Instance = new();
-
-    public bool Equals(byte[]? left, byte[]? right) => left.AsSpan().SequenceEqual(right);
-
-    public int GetHashCode([DisallowNull] byte[] name) => GetHashCode(name.AsSpan());
-
-    public bool Equals(ReadOnlySpan<byte> name, byte[] other) => name.SequenceEqual(other);
-
-    public int GetHashCode(ReadOnlySpan<byte> name) => (int)Crc32C.Compute(name);
-
-    public byte[] Create(ReadOnlySpan<byte> name) => name.ToArray();
 }

@@ -26,7 +26,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, NodeShared node)
     private const int ManyQueuesBytes = 1024;
 
     private readonly Dictionary<(Incarnation Origin, ulong Number), LeaseWaiter> _byRequest = [];
-    private readonly Dictionary<byte[], WaitingQueue> _byQueue = new(QueueNameComparer.Instance);
+    private readonly Dictionary<byte[], WaitingQueue> _byQueue = new(new NameComparer());
     private readonly Deadlines<LeaseWaiter> _byDeadline = new(static waiter => waiter.IsCompleted);
     private readonly PullAheadWaiters _pullingAhead = new();
     private readonly ReservingQueues _reserving = new(apply);

@@ -35,7 +35,7 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
     private const long SweepIntervalMs = 60_000;
 
     private readonly Dictionary<long, LimitRotation> _byLimit = [];
-    private readonly Dictionary<byte[], Contender> _byQueue = new(QueueNameComparer.Instance);
+    private readonly Dictionary<byte[], Contender> _byQueue = new(new NameComparer());
     private readonly ReservedTurns _reserved = new(apply);
     private long _services;
     private long _sweptAtMs;

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using RaftQueue.Jobs;
@@ -12,7 +13,6 @@ namespace RaftQueue.Server.Endpoints;
 /// <summary><c>POST /v1/queues/{queue}/jobs</c>: enqueues one job or a batch.</summary>
 internal static class EnqueueEndpoint
 {
-    private const int TraceParentLength = 55;
     private const long DefaultWaitMs = 10_000;
 
     public static async Task<Problem?> EnqueueAsync(RequestContext context)
@@ -90,8 +90,8 @@ internal static class EnqueueEndpoint
     private static ReadOnlyMemory<byte> TraceParent(HttpRequest request)
     {
         string? text = request.Headers.TraceParent;
-        if (text is not { Length: TraceParentLength } || text[2] != '-' || text[35] != '-' || text[52] != '-')
-            return default;
-        return text.All(c => c is '-' or (>= '0' and <= '9') or (>= 'a' and <= 'f')) ? Encoding.ASCII.GetBytes(text) : default;
+        // The platform does not check the separators.
+        bool isValid = ActivityContext.TryParse(text, traceState: null, out _) && text.AsSpan().Count('-') == 3;
+        return isValid ? Encoding.ASCII.GetBytes(text!) : default;
     }
 }

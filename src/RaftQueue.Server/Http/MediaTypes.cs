@@ -37,19 +37,17 @@ internal static class MediaTypes
         return isPatch ? BodyFormat.Json : null;
     }
 
-    /// <summary>Returns the first supported format in <c>Accept</c>, or otherwise the format of the request body.</summary>
+    /// <summary>Returns the first supported format that <c>Accept</c> allows, or otherwise that of the request body.</summary>
     public static BodyFormat ReplyFormat(HttpRequest request, BodyFormat body)
     {
-        foreach (string? value in request.Headers.Accept)
+        if (!MediaTypeHeaderValue.TryParseList(request.Headers.Accept, out IList<MediaTypeHeaderValue>? types))
+            return body;
+        foreach (MediaTypeHeaderValue type in types.Where(static type => type.Quality is not 0))
         {
-            foreach (string part in (value ?? "").Split(',', StringSplitOptions.TrimEntries))
-            {
-                string type = part.Split(';', 2)[0].TrimEnd();
-                if (type.Equals(MessagePack, StringComparison.OrdinalIgnoreCase))
-                    return BodyFormat.MessagePack;
-                if (type.Equals(Json, StringComparison.OrdinalIgnoreCase))
-                    return BodyFormat.Json;
-            }
+            if (type.MediaType.Equals(MessagePack, StringComparison.OrdinalIgnoreCase))
+                return BodyFormat.MessagePack;
+            if (type.MediaType.Equals(Json, StringComparison.OrdinalIgnoreCase))
+                return BodyFormat.Json;
         }
 
         return body;

@@ -18,6 +18,10 @@ public sealed class Rfc3339Tests
     [InlineData("1960-01-01T00:00:00Z", 0)]
     [InlineData("9999-12-31T23:59:59.999-23:59", 253402300799999)]
     [InlineData("2024-02-29T12:00:00Z", 1_709_208_000_000)]
+    [InlineData("1970-01-01T00:00:00.9999999999999999999999999999999999Z", 999)]
+    [InlineData("1970-01-02T00:00:00+23:59", 60_000)]
+    [InlineData("1970-01-01T00:00:01-00:00", 1000)]
+    [InlineData("0001-01-01T00:00:00+01:00", 0)]
     public void ValidTimestampsAreParsed(string text, long unixMs)
     {
         Assert.True(Rfc3339.TryParse(Encoding.UTF8.GetBytes(text), out long read));
@@ -40,6 +44,12 @@ public sealed class Rfc3339Tests
     [InlineData("2026-01-31T00:00:00Zx")]
     [InlineData("0000-01-01T00:00:00Z")]
     [InlineData("+026-01-31T00:00:00Z")]
+    [InlineData("2026-01-31T00:00Z")]
+    [InlineData("2026-01-31T00:00:00+0100")]
+    [InlineData("2026-01-31T00:00:00+01:60")]
+    [InlineData("2026-01-31T00:00:00,5Z")]
+    [InlineData("2026-01-31T00:00:00Z\n")]
+    [InlineData("2026-01-31T00:00:0٣Z")]
     public void InvalidTimestampsAreRejected(string text) => Assert.False(Rfc3339.TryParse(Encoding.UTF8.GetBytes(text), out _));
 
     [Fact]

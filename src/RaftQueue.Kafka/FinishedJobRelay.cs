@@ -85,7 +85,7 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
         SessionInfo session = await client.Api.GetSessionAsync(cancellationToken);
         if (queues.FirstOrDefault(queue => !session.Allows(TokenRole.Read, queue)) is { } forbidden)
             throw new RaftQueueException("forbidden", $"The token may not read the queue {forbidden}.");
-        if (withPayload && session.Payloads == false)
+        if (withPayload && !session.Payloads)
             throw new RaftQueueException("forbidden", "--payload needs a token that was created with --payloads.");
     }
 

@@ -6,14 +6,12 @@ namespace RaftQueue.Client;
 /// <param name="name">The last segment of the request path.</param>
 /// <param name="body">Builds the request body from the items.</param>
 /// <param name="length">Estimates the size of an item's variable content, in bytes.</param>
-/// <param name="newFields">For extends, learns whether the cluster is too old for their fields.</param>
 internal sealed class LeaseVerb<TItem>(
     ApiClient api,
     RaftQueueClientOptions options,
     string name,
     Func<IEnumerable<TItem>, LeaseItems> body,
-    Func<TItem, int> length,
-    NewExtendFields? newFields = null
+    Func<TItem, int> length
 )
 {
     private const int MaxItems = 1000;
@@ -39,7 +37,7 @@ internal sealed class LeaseVerb<TItem>(
             ShouldSplit = static exception => exception.ShouldSplitIdempotentItems,
         };
 
-    public LeaseVerb<TItem> WithOwnBatches() => new(api, options, name, body, length, newFields);
+    public LeaseVerb<TItem> WithOwnBatches() => new(api, options, name, body, length);
 
     /// <summary>Sends an item, batched with those of concurrent callers.</summary>
     public Task<LeaseResult> SendAsync(TItem item, CancellationToken cancellationToken) =>
@@ -83,10 +81,6 @@ internal sealed class LeaseVerb<TItem>(
             try
             {
                 response = await api.SendAsync(RequestOf(sent, canBeSplit), cancellationToken).ConfigureAwait(false);
-            }
-            catch (RaftQueueException exception) when (newFields?.PauseIfRejected(sent, exception) == true)
-            {
-                continue;
             }
             catch (RaftQueueException exception)
                 when (exception.IsUndeliverable && items is [var only] && PlainItems.Reduce(only) is TItem reduced)

@@ -56,10 +56,9 @@ public sealed class RaftQueueLeaseClient : IDisposable
             _api,
             options,
             "extend",
-            extends => new LeaseItems { Extends = [.. extends.Select(NewExtendFields.Adapt)] },
+            extends => new LeaseItems { Extends = extends },
             extend =>
-                (extend.Progress?.Text.Length ?? 0) + CountBytes(extend.ResumeState ?? extend.ResumePatch) + Length(extend.Logs),
-            NewExtendFields
+                (extend.Progress?.Text.Length ?? 0) + CountBytes(extend.ResumeState ?? extend.ResumePatch) + Length(extend.Logs)
         );
         _writeState = _extend.WithOwnBatches();
         _release = new(
@@ -79,8 +78,6 @@ public sealed class RaftQueueLeaseClient : IDisposable
     }
 
     internal LeaseVerb<Extend> Extensions => _extend;
-
-    internal NewExtendFields NewExtendFields { get; } = new();
 
     /// <summary>
     /// Leases jobs. Returns as soon as at least one job is available, or returns an empty list after

@@ -73,7 +73,7 @@ internal sealed partial class JobRun
         lock (_lock)
             return _writing is { IsCompleted: false }
                 ? _writing
-                : _writing = Task.Run(() => WriteAsync(withLogs, _client.Leases.NewExtendFields.AreAccepted));
+                : _writing = Task.Run(() => WriteAsync(withLogs, mayPatch: true));
     }
 
     /// <summary>A patch that the cluster does not apply is followed by the whole state. Only that can be rejected.</summary>

@@ -169,7 +169,7 @@ internal sealed partial class RunWaits
         }
         catch (RaftQueueException exception)
         {
-            // Neither an outage nor an older cluster may use up the job's attempts.
+            // An outage must not use up the job's attempts.
             string text = $"is postponed, because its messages cannot be read: {exception.Message}";
             run.Owner.Report("messages_unreadable", text);
             await DrainAsync(call).ConfigureAwait(false);

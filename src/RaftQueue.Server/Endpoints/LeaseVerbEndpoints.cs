@@ -57,7 +57,7 @@ internal static class LeaseVerbEndpoints
 
     /// <summary>
     /// An extend sends no message to another shard, and must not fail because one has no leader. So only the shards of its leases
-    /// are checked, and one that is too old decides, because the worker then repeats the request without the field.
+    /// are checked, and one that is too old decides, because a worker of 1.2.0 then repeats the request without the field.
     /// </summary>
     private static async Task<Problem?> RequireGatedFieldAsync(RequestContext context, LeaseVerbBatch batch)
     {

@@ -102,11 +102,11 @@ public sealed class PrefetchingWorkerTests
     }
 
     [Fact]
-    public async Task EveryLeaseRequestPullsAhead()
+    public async Task EveryLeaseRequestAfterTheVersionCheckPullsAhead()
     {
         WorkerOptions options = Draining with { PullAhead = TimeSpan.FromMinutes(1), MaxJobs = 3 };
         await RunAsync(options, (_, _) => Task.FromResult(JobOutcome.Done()));
-        Assert.Equal([60_000, 60_000, 60_000], LeaseRequests().Select(request => request.GetProperty("pullAheadMs").GetInt32()));
+        Assert.Equal([60_000, 60_000], LeaseRequests().Skip(1).Select(request => request.GetProperty("pullAheadMs").GetInt32()));
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public sealed class PrefetchingWorkerTests
     {
         WorkerOptions options = Draining with { PullAhead = TimeSpan.FromMinutes(1), MaxJobs = 5 };
         await RunAsync(options, (_, _) => Task.FromResult(JobOutcome.Release(TimeSpan.FromSeconds(10))));
-        Assert.Contains(LeaseRequests(), request => !request.TryGetProperty("pullAheadMs", out _));
+        Assert.Contains(LeaseRequests().Skip(1), request => !request.TryGetProperty("pullAheadMs", out _));
     }
 
     [Fact]

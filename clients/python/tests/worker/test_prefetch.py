@@ -173,7 +173,8 @@ class PrefetchTests(Case):
         await self.enqueue(type="unknown")
         with self.assertLogs("raftqueue", "WARNING"):
             self.start(self.handle, job_type="known", servers=proxy.url, concurrency=1, pull_ahead=600)
-            await until(lambda: not all("pullAheadMs" in request.body for request in proxy.sent_to("/leases")))
+            # The first request checks the cluster version, and never pulls ahead.
+            await until(lambda: not all("pullAheadMs" in request.body for request in proxy.sent_to("/leases")[1:]))
 
 
 class OptionTests(Case):

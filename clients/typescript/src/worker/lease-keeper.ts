@@ -18,6 +18,7 @@ const MIN_CALL_TIMEOUT_MS = 8_000;
  */
 export class LeaseKeeper {
   readonly logs = new LogBuffer();
+  readonly acceptsPatches = true;
   /** The progress that the cluster has not confirmed. Each update is a new object. */
   progress: { value: unknown } | undefined;
   isLost = false;
@@ -56,10 +57,6 @@ export class LeaseKeeper {
 
   get hasExpired(): boolean {
     return performance.now() >= this.#expiresAt;
-  }
-
-  get acceptsPatches(): boolean {
-    return this.#worker.leases.sendsNewFields;
   }
 
   get #untilAbandonedMs(): number {

@@ -4,7 +4,6 @@ import { UNDELIVERABLE } from "../http/diagnosis.js";
 import { isRejection, type ApiRequest, type Transport } from "../transport.js";
 import type { WorkerOptions } from "../types/worker-options.js";
 import type { Logger } from "../types/worker.js";
-import type { HandlerTable } from "./handlers.js";
 import type { LeasedJob, LeaseResult } from "./leases.js";
 import type { Finish } from "./pending-outcomes.js";
 
@@ -23,8 +22,9 @@ const PARTIAL_WAIT_MS = 1_000;
 /** How long the worker does not prefetch after a request has exceeded a node's `Limits:LeaseJobs`. */
 const PREFETCH_PAUSE_MS = 60_000;
 
-/** How long the worker does not ask for ordered batches after a cluster of an earlier version has rejected them. */
-const SEQUENCE_PAUSE_MS = 60_000;
+const CLUSTER_TOO_OLD =
+  "This worker needs cluster version 4, and leases no jobs until the cluster has it. " +
+  "Update all nodes. If they then run release 1.2.0, also run 'raftqueue cluster upgrade'.";
 
 /** Giving up a request also gives up its key, and with it any jobs that it was granted. */
 const PROBE = { body: '{"queues":[]}', isCostly: true };
@@ -56,25 +56,26 @@ export interface LeaseResponse {
   retryAfterMs?: number;
 }
 
+/**
+ * A worker needs cluster version 4, but the role `work` may not read the version. Its requests therefore have an
+ * `orderedBatchSize` until one succeeds, because every older cluster rejects that field before it leases anything. Batches of one
+ * job do not change which jobs are leased.
+ */
+function withVersionCheck({ orderedBatchTypes = ["*"], orderedBatchSize = 1, ...demand }: Demand): Demand {
+  return { ...demand, orderedBatchTypes, orderedBatchSize, pullAheadMs: undefined };
+}
+
 /** Sends a worker's lease requests, one at a time. */
 export class LeaseLoop {
   readonly #options: LeaseLoopOptions;
   #spansShards = false;
   #prefetchResumesAt: number;
-  #sequencesResumeAt = 0;
-  #batchSizeResumesAt = 0;
+  #hasClusterVersion = false;
 
   constructor(options: LeaseLoopOptions) {
     this.#options = options;
     const isWeighted = options.request.queues.some((queue) => typeof queue !== "string");
     this.#prefetchResumesAt = isWeighted ? Infinity : 0;
-  }
-
-  /** Returns the fields for ordered batches that the cluster is expected to accept. */
-  orderedBatchFields({ orderedBatchTypes, orderedBatchSize }: HandlerTable): Partial<Demand> {
-    if (!orderedBatchTypes || performance.now() < this.#sequencesResumeAt) return {};
-    if (performance.now() < this.#batchSizeResumesAt) return { orderedBatchTypes };
-    return { orderedBatchTypes, orderedBatchSize: Math.min(orderedBatchSize, MAX_JOBS) };
   }
 
   /** Whether the cluster is expected to accept a request with `prefetch`. */
@@ -105,15 +106,6 @@ export class LeaseLoop {
         if (!(error instanceof RequestError)) throw error;
         const rejects = (field: string) => error.errors.some(({ pointer }) => pointer === field);
         if (rejects("/prefetch")) this.#prefetchResumesAt = performance.now() + PREFETCH_PAUSE_MS;
-        if (demand.orderedBatchSize && (error.code === "upgrade_required" || rejects("/orderedBatchSize"))) {
-          this.#batchSizeResumesAt = performance.now() + SEQUENCE_PAUSE_MS;
-          return [];
-        }
-        if (demand.orderedBatchTypes && (error.code === "upgrade_required" || rejects("/orderedBatchTypes"))) {
-          this.#sequencesResumeAt = performance.now() + SEQUENCE_PAUSE_MS;
-          logger.warn(`Ordered batches have one job each for now. ${error.message}`, { error });
-          return [];
-        }
         // One outcome can cause any final response, including a proxy's 413. A 429 must not lose an earlier grant.
         const { status = 0 } = error;
         const isFinal = (status >= 400 && status < 500 && !(status === 429 && mayHaveGrant)) || status === 501;
@@ -124,8 +116,10 @@ export class LeaseLoop {
           this.#spansShards = true;
           continue;
         }
-        if (isRejection(error)) throw error;
-        logger.warn(`Leasing jobs failed, and the worker keeps trying: ${error.message}`, { error });
+        // Nodes before release 1.2.0 do not know the field of the version check.
+        if (error.code === "upgrade_required" || rejects("/orderedBatchSize")) logger.warn(CLUSTER_TOO_OLD, { error });
+        else if (isRejection(error)) throw error;
+        else logger.warn(`Leasing jobs failed, and the worker keeps trying: ${error.message}`, { error });
         await sleep(Math.max(backoffMs(failures++, 500, 5_000), error.retryAfterMs ?? 0), stopping);
       }
     }
@@ -141,9 +135,12 @@ export class LeaseLoop {
     const { request, stopping, deadline } = this.#options;
     const keyedWaitMs = demand.queues.length < request.queues.length ? PARTIAL_WAIT_MS : WAIT_MS;
     // The results of the outcomes arrive with the response, so a request that carries any does not wait.
-    const waitMs = demand.finish ? 0 : this.#spansShards ? UNKEYED_WAIT_MS : keyedWaitMs;
+    // The version check cannot be combined with pulling ahead, so the next request must follow it at once.
+    const isImmediate = demand.finish || (demand.pullAheadMs && !this.#hasClusterVersion);
+    const waitMs = isImmediate ? 0 : this.#spansShards ? UNKEYED_WAIT_MS : keyedWaitMs;
     const options = this.#spansShards ? { signal: deadline } : { signal: stopping, idempotencyKey, isNewPoll };
     const { jobs, results, retryAfterMs } = await this.#send(demand, { ...options, waitMs, onFailedAttempt });
+    this.#hasClusterVersion = true;
     demand.finish?.settle(results);
     if (retryAfterMs && jobs.length === 0) await sleep(retryAfterMs, stopping);
     return jobs;
@@ -161,10 +158,11 @@ export class LeaseLoop {
     }
   }
 
-  #send({ prefetch, finish, ...demand }: Demand, options: Omit<ApiRequest, "method" | "path">): Promise<LeaseResponse> {
+  #send(demand: Demand, options: Omit<ApiRequest, "method" | "path">): Promise<LeaseResponse> {
     const { transport, request } = this.#options;
+    const { prefetch, finish, ...fields } = this.#hasClusterVersion ? demand : withVersionCheck(demand);
     const { waitMs } = options;
-    const json = JSON.stringify({ ...request, ...demand, prefetch: prefetch || undefined, waitMs });
+    const json = JSON.stringify({ ...request, ...fields, prefetch: prefetch || undefined, waitMs });
     const body = finish ? `${json.slice(0, -1)},"finish":${finish.json}}` : json;
     return transport.send({ method: "POST", path: "v1/leases", body, probe: finish && PROBE, ...options });
   }

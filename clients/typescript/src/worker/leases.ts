@@ -9,11 +9,6 @@ const NOTICE = [
   { level: "warning", message: "Log lines or progress were omitted, because a request with them could not be delivered." },
 ];
 
-/** The fields of an extension that need cluster version 4, and how long they are omitted after a node has rejected one. */
-const NEW_FIELDS = ["progressSequence", "resumePatch", "resumeBase"];
-const NEW_FIELDS_PAUSE_MS = 60_000;
-const TOO_NEW: LeaseResult = { status: "not_applied" };
-
 type Item = Record<string, unknown>;
 
 export type Verb = "ack" | "nack" | "reschedule" | "release" | "extend";
@@ -71,39 +66,17 @@ function reduce(item: Item): Item | undefined {
   return item.error && item.error !== OMITTED_ERROR ? { ...item, error: OMITTED_ERROR } : undefined;
 }
 
-/** Omitting a patch leaves it unconfirmed. */
-function withoutNewFields(item: Item): Item {
-  const omitted = item.resumePatch ? [...NEW_FIELDS, "resumeSequence", "progressed"] : NEW_FIELDS;
-  return Object.fromEntries(Object.entries(item).filter(([name]) => !omitted.includes(name)));
-}
-
-function isTooNew(error: unknown): boolean {
-  if (!(error instanceof RequestError)) return false;
-  return error.code === "upgrade_required" || error.errors.some(({ pointer }) => NEW_FIELDS.includes(pointer.split("/").at(-1)!));
-}
-
 /** Sends the operations on leases in batches. All of them are idempotent, so they need no idempotency keys. */
 export class LeaseOperations {
   readonly #transport: Transport;
   readonly #batchers: Partial<Record<Lane, Batcher<LeaseResult>>> = {};
-  #newFieldsResumeAt = 0;
 
   constructor(transport: Transport) {
     this.#transport = transport;
   }
 
-  get sendsNewFields(): boolean {
-    return performance.now() >= this.#newFieldsResumeAt;
-  }
-
   /** Never rejects. */
   async send(verb: Verb, item: Item, signal: AbortSignal): Promise<LeaseResult> {
-    const result = await this.#sendItem(verb, item, signal);
-    return result === TOO_NEW ? this.#sendItem(verb, item, signal) : result;
-  }
-
-  async #sendItem(verb: Verb, item: Item, signal: AbortSignal): Promise<LeaseResult> {
-    if (verb === "extend" && !this.sendsNewFields) item = withoutNewFields(item);
     const json = encodeItem(item);
     if (typeof json !== "string") return json;
     const lane = verb === "extend" && item.resumeSequence ? "state" : verb;
@@ -128,14 +101,7 @@ export class LeaseOperations {
     const isUrgent = verb === "extend" || verb === "release";
     const request = { method: "POST", path: `v1/leases/${verb}`, body: `{"${verb}s":[${items.join(",")}]}` } as const;
     const probe = { body: `{"${verb}s":[{"token":"probe"}]}`, isCostly: items.length === 1 && lane !== "extend" };
-    try {
-      return (await this.#transport.send<{ results: LeaseResult[] }>({ ...request, isUrgent, signal, probe })).results;
-    } catch (error) {
-      if (verb !== "extend" || !isTooNew(error)) throw error;
-      // Splitting the batch would only multiply the rejections.
-      this.#newFieldsResumeAt = performance.now() + NEW_FIELDS_PAUSE_MS;
-      return items.map(() => TOO_NEW);
-    }
+    return (await this.#transport.send<{ results: LeaseResult[] }>({ ...request, isUrgent, signal, probe })).results;
   }
 
   #createBatcher(lane: Lane): Batcher<LeaseResult> {

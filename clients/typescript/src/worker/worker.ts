@@ -151,12 +151,14 @@ export class Worker {
     if (free <= 0 || queues.length === 0) return;
     const maxJobs = Math.min(free, MAX_JOBS);
     const pullAheadMs = performance.now() >= this.#pullAheadResumesAt ? this.#options.pullAheadMs : undefined;
+    const { orderedBatchTypes, orderedBatchSize } = this.#handlers;
     this.#demand = {
       queues,
       maxJobs,
       prefetch: Math.min(limit, MAX_JOBS - maxJobs),
       pullAheadMs,
-      ...this.#leaseLoop.orderedBatchFields(this.#handlers),
+      orderedBatchTypes,
+      orderedBatchSize: orderedBatchTypes && Math.min(orderedBatchSize, MAX_JOBS),
       finish: this.#pendingOutcomes.take(),
     };
     const watch = limit > 0 ? new StallWatch() : undefined;

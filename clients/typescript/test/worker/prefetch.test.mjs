@@ -229,6 +229,6 @@ test("the worker does not pull ahead for a second after it has postponed a job o
     leaseRequests(run.proxy)
       .map(({ pullAheadMs }) => pullAheadMs)
       .slice(0, 3),
-    [60_000, undefined, 60_000],
+    [undefined, undefined, 60_000], // The first request checks the cluster version, and never pulls ahead.
   );
 });

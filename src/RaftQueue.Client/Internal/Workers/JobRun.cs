@@ -204,7 +204,7 @@ internal sealed partial class JobRun : IRunOwner, IDisposable
 
     private async Task SendFinalStateAsync(CancellationToken cancellationToken)
     {
-        // An extension in flight carries older progress, which must not arrive last before cluster version 4.
+        // An extension in flight may carry log lines, which must arrive once and in order.
         await _extending.WaitAsync(MaxExtensionWait, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(_keeper.CallTimeoutOf([this]));

@@ -18,7 +18,6 @@ internal sealed partial class LeaseLoop(
 
     /// <summary>How long to lease without prefetching after a request has exceeded a node's <c>Limits:LeaseJobs</c>.</summary>
     private const long PrefetchPauseMs = 60_000;
-    private const long OrderedBatchesPauseMs = 60_000;
 
     /// <summary>
     /// How long a worker with <c>StopWhenEmpty</c> waits for a job that a rate or concurrency limit holds back, before it checks
@@ -32,8 +31,6 @@ internal sealed partial class LeaseLoop(
     private long _remaining = options.MaxJobs ?? long.MaxValue;
     private TimeSpan _wait = options.StopWhenEmpty ? TimeSpan.Zero : options.MaxWaitTime;
     private long _prefetchFrom;
-    private long _orderedBatchesFrom;
-    private long _orderedBatchSizeFrom;
 
     /// <summary>The backoff before the next lease request, or null if the last request succeeded.</summary>
     private TimeSpan? _backoff;
@@ -101,10 +98,11 @@ internal sealed partial class LeaseLoop(
             if (_unanswered is not null)
                 HandBack(step);
             LeaseRequest request = _unanswered?.Request ?? CreateRequest(step);
+            bool defersPullAhead = DefersPullAhead;
             if (Lease(request, _unanswered is null ? step.Outcomes : []) is not { } runs)
                 continue;
             Start(runs, request.MaxJobs);
-            if (runs.Length > 0 || step.Outcomes.Count > 0)
+            if (runs.Length > 0 || step.Outcomes.Count > 0 || defersPullAhead)
                 continue;
             if (step.IsThrottled)
                 options.Throttle!.WaitForCapacity();
@@ -194,10 +192,6 @@ internal sealed partial class LeaseLoop(
     private static bool IsTransient(RaftQueueException exception) =>
         exception.IsOutcomeUnknown || exception.Status is 0 or 429 or >= 500;
 
-    /// <summary>Returns whether the cluster or the node is too old for a field.</summary>
-    private static bool Lacks(RaftQueueException exception, string pointer) =>
-        exception.Code == "upgrade_required" || exception.Errors.Any(error => error.Pointer == pointer);
-
     private LeaseRequest CreateRequest(WorkerStep step)
     {
         int maxJobs = (int)Math.Min(Math.Min(step.FreeSlots, _remaining), MaxJobsPerRequest);
@@ -205,9 +199,7 @@ internal sealed partial class LeaseLoop(
         IEnumerable<object> items = step.Outcomes.Take(MaxJobsPerRequest).Select(outcome => outcome.Item);
         items = items.Take(client.Leases.CountThatFit(items));
         TimeSpan wait = step.Queues.Count < options.Queues.Count && _wait > MaxPartialWait ? MaxPartialWait : _wait;
-        bool isOrdered = Environment.TickCount64 >= _orderedBatchesFrom;
-        int? batchSize = isOrdered && Environment.TickCount64 >= _orderedBatchSizeFrom ? options.OrderedBatchSize : null;
-        return new LeaseRequest(step.Queues)
+        var request = new LeaseRequest(step.Queues)
         {
             MaxJobs = maxJobs,
             Prefetch = prefetch > 0 ? prefetch : null,
@@ -217,8 +209,8 @@ internal sealed partial class LeaseLoop(
             // request after a failure, which checks whether the cluster has recovered, or one that omits a throttled queue.
             Wait = step.Outcomes.Count > 0 || step.IsThrottled || _backoff is not null ? TimeSpan.Zero : wait,
             Worker = options.Name,
-            OrderedBatchTypes = isOrdered ? options.OrderedBatchTypes : null,
-            OrderedBatchSize = batchSize > MaxJobsPerRequest ? MaxJobsPerRequest : batchSize,
+            OrderedBatchTypes = options.OrderedBatchTypes,
+            OrderedBatchSize = options.OrderedBatchSize > MaxJobsPerRequest ? MaxJobsPerRequest : options.OrderedBatchSize,
             PullAhead = runner.MayPullAhead ? options.PullAhead : null,
             Finish =
                 step.Outcomes.Count == 0
@@ -230,6 +222,7 @@ internal sealed partial class LeaseLoop(
                         Reschedules = items.OfType<Reschedule>(),
                     },
         };
+        return _hasClusterVersion ? request : WithVersionCheck(request);
     }
 
     /// <summary>
@@ -241,7 +234,7 @@ internal sealed partial class LeaseLoop(
         try
         {
             JobRun[] runs = Send(request, outcomes);
-            _backoff = null;
+            (_backoff, _hasClusterVersion) = (null, true);
             options.OnLeaseRequest?.Invoke(null);
             return runs;
         }
@@ -255,15 +248,9 @@ internal sealed partial class LeaseLoop(
         {
             _prefetchFrom = Environment.TickCount64 + PrefetchPauseMs;
         }
-        catch (RaftQueueException exception) when (request.OrderedBatchSize is not null && Lacks(exception, "/orderedBatchSize"))
+        catch (RaftQueueException exception) when (IsClusterTooOld(exception))
         {
-            _orderedBatchSizeFrom = Environment.TickCount64 + OrderedBatchesPauseMs;
-        }
-        catch (RaftQueueException exception)
-            when (request.OrderedBatchTypes is not null && Lacks(exception, "/orderedBatchTypes"))
-        {
-            _orderedBatchesFrom = Environment.TickCount64 + OrderedBatchesPauseMs;
-            options.OnError?.Invoke(new("upgrade_required", $"Ordered batches have one job each for now. {exception.Message}"));
+            BackOff(new RaftQueueException("upgrade_required", ClusterTooOld, exception), isTransient: false);
         }
         catch (RaftQueueException exception)
             when (request.Finish is not null && _unanswered is null && (!exception.IsOutcomeUnknown || exception.IsUndeliverable))
@@ -273,13 +260,18 @@ internal sealed partial class LeaseLoop(
         }
         catch (RaftQueueException exception) when (IsTransient(exception) || options.OnLeaseRequest is not null)
         {
-            options.OnLeaseRequest?.Invoke(exception);
-            options.OnError?.Invoke(exception);
-            _backoff = IsTransient(exception) || _backoff is null ? Worker.ErrorDelay : Worker.NextBackoff(_backoff.Value);
-            ended.WaitHandle.WaitOne(_backoff.Value);
+            BackOff(exception, IsTransient(exception));
         }
 
         return null;
+    }
+
+    private void BackOff(RaftQueueException error, bool isTransient)
+    {
+        options.OnLeaseRequest?.Invoke(error);
+        options.OnError?.Invoke(error);
+        _backoff = isTransient || _backoff is null ? Worker.ErrorDelay : Worker.NextBackoff(_backoff.Value);
+        ended.WaitHandle.WaitOne(_backoff.Value);
     }
 
     private JobRun[] Send(LeaseRequest request, IReadOnlyList<PendingOutcome> outcomes)

@@ -29,15 +29,10 @@ export const MessageChoice = ({ count, choice, setChoice }) =>
       </select>
     </div>`;
 
-/** Sends a change or a retry, whose other members are given as JSON text. Before cluster version 4, messages are deleted. */
-export async function changeWithMessages(method, path, members, choice, version) {
-  const send = (all) => change(method, path, `{${all.join(',')}}`, version);
-  try {
-    return await send(choice ? [...members, `"messages":"${choice}"`] : members);
-  } catch (problem) {
-    if (problem.code !== 'upgrade_required' || choice !== 'delete') throw problem;
-    return await send(members);
-  }
+/** Sends a change or a retry, whose other members are given as JSON text. */
+export function changeWithMessages(method, path, members, choice, version) {
+  const all = choice ? [...members, `"messages":"${choice}"`] : members;
+  return change(method, path, `{${all.join(',')}}`, version);
 }
 
 export const AwaitedMessage = ({ job }) =>
@@ -51,8 +46,8 @@ export const AwaitedMessage = ({ job }) =>
 
 export function Messages({ path }) {
   const { data: messages, error } = useMessages(path);
-  // A job has no messages before the cluster's upgrade, and the view already reports a missing job.
-  if (error) return error.status === 404 || error.code === 'upgrade_required' ? null : html`<${Failure} error=${error} />`;
+  // The view already reports a missing job.
+  if (error) return error.status === 404 ? null : html`<${Failure} error=${error} />`;
   if (!messages?.length) return null;
   return html`
     <section class="card resume" aria-label="Messages">

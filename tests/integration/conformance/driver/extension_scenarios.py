@@ -1,30 +1,16 @@
-"""The fields of an extension that need cluster version 4."""
+"""The order of progress reports, and the patches of a resume state."""
 
 import json
 
 from proxy import DROP, Once
 from waiting import expect, require
 
-NEW_FIELDS = ("progressSequence", "resumePatch", "resumeBase")
 STEPS = 30
 STEP_BYTES = 100
 
 
 def extends_in(exchanges):
     return [item for exchange in list(exchanges) for item in exchange.request.get("extends", [])]
-
-
-def new_fields_in(exchange):
-    return [name for item in exchange.request.get("extends", []) for name in item if name in NEW_FIELDS]
-
-
-def older_node(exchange):
-    errors = [{"pointer": f"/extends/0/{name}", "detail": "Unknown field."} for name in new_fields_in(exchange)]
-    return (400, {"code": "invalid_request", "detail": "Unknown field.", "errors": errors}) if errors else None
-
-
-def older_cluster(exchange):
-    return (409, {"code": "upgrade_required", "detail": "Too old."}) if new_fields_in(exchange) else None
 
 
 def delayed_progress_is_ignored(t):
@@ -41,17 +27,6 @@ def delayed_progress_is_ignored(t):
     t.await_job(job_id, "the progress is visible", lambda job: job.get("progress") == 1)
     t.open_gate()
     expect("the final progress", t.expect_one_attempt(job_id)["progress"], 2)
-
-
-def progress_reaches_an_older_cluster(t):
-    for reject in older_node, older_cluster:
-        worker, proxy = t.observed_worker()
-        proxy.before = reject
-        job_id = t.enqueue(gated=True, progress=1)
-        t.await_job(job_id, "the progress is visible", lambda job: job.get("progress") == 1)
-        require("the worker has tried the new field", any(map(new_fields_in, proxy.requests)))
-        expect("the errors", worker.events("error"), [])
-        worker.kill()
 
 
 def run_steps(t, before=lambda _: None, after=lambda _: None):
@@ -108,19 +83,7 @@ def mismatched_patch_is_followed_by_the_whole_state(t):
     expect("the whole states", whole_states(run_steps(t, before=Once(patch_of(9), replace_state))), [1, 10])
 
 
-def steps_reach_an_older_node(t, reject=older_node):
-    writes = run_steps(t, before=reject)
-    expect("the whole states", whole_states(writes), list(range(1, STEPS + 1)))
-    require("the worker has tried a patch", any("resumePatch" in write for write in writes))
-    require("the worker does not try one for every step", sum("resumePatch" in write for write in writes) < STEPS / 2)
-
-
-def steps_reach_an_older_cluster(t):
-    steps_reach_an_older_node(t, older_cluster)
-
-
-SCENARIOS = [progress_reaches_an_older_cluster, steps_reach_an_older_node, steps_reach_an_older_cluster]
-SINCE_VERSION_4 = [
+SCENARIOS = [
     delayed_progress_is_ignored,
     steps_send_only_their_changes,
     steps_survive_lost_and_delayed_patches,

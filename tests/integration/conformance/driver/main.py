@@ -23,6 +23,7 @@ import response_scenarios
 import sick_node_scenarios
 import splitting_scenarios
 import timing_scenarios
+import version_scenarios
 import worker_scenarios
 from cluster import Cluster
 from failover_scenario import LeaderKiller, leader_killed
@@ -48,15 +49,13 @@ SCENARIOS = [
     *response_scenarios.SCENARIOS,
     *examples.SCENARIOS,
     *from_step.SCENARIOS,
+    *ordered_scenarios.SCENARIOS,
+    *ordered_outcome_scenarios.SCENARIOS,
+    *message_scenarios.SCENARIOS,
+    *receive_scenarios.SCENARIOS,
+    *version_scenarios.SCENARIOS,
 ]
-SINCE_VERSION_3 = ordered_scenarios.SCENARIOS + ordered_outcome_scenarios.SCENARIOS + message_scenarios.SCENARIOS
-SINCE_VERSION_3 += receive_scenarios.SCENARIOS
-SINCE_VERSION_4 = (
-    ordered_outcome_scenarios.SINCE_VERSION_4 + ordered_scenarios.SINCE_VERSION_4 + receive_scenarios.SINCE_VERSION_4
-)
-SINCE_VERSION_4 += extension_scenarios.SINCE_VERSION_4
 WITH_EARLIER_WORKERS = [message_scenarios.earlier_worker_leaves_a_receiving_job, message_scenarios.wait_of_an_earlier_worker_ends]
-BEFORE_VERSION_3 = ordered_scenarios.BEFORE_VERSION_3 + message_scenarios.BEFORE_VERSION_3
 
 # Concurrent top-level steps need an asynchronous handler.
 INAPPLICABLE = [
@@ -85,8 +84,7 @@ def parse_arguments():
     parser.add_argument("--port", type=int, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--language", action="append", choices=list(commands(Path())))
     scenarios = [*SCENARIOS, *timing_scenarios.SCENARIOS, mistakes_lose_no_work, generated_programs, leader_killed]
-    scenarios += [large_states, step_cost, *SINCE_VERSION_3, *SINCE_VERSION_4, *BEFORE_VERSION_3]
-    scenarios += [*WITH_EARLIER_WORKERS, orders_get_their_messages_despite_kills]
+    scenarios += [large_states, step_cost, *WITH_EARLIER_WORKERS, orders_get_their_messages_despite_kills]
     parser.add_argument("--scenario", action="append", choices=[scenario.__name__ for scenario in scenarios])
     parser.add_argument("--programs", type=int, default=10, help="the number of generated programs")
     parser.add_argument("--seed", type=int, default=1, help="the seed of the first generated program")
@@ -119,9 +117,7 @@ def run_all(arguments):
         for report in as_completed([pool.submit(run, *trial, *extra) for trial in trials]):
             print(report.result(), flush=True)
 
-    version = cluster.call("GET", "/v1/cluster")["clusterVersion"]
-    of_version = (SINCE_VERSION_3 if version >= 3 else BEFORE_VERSION_3) + (SINCE_VERSION_4 if version >= 4 else [])
-    run_concurrently(SCENARIOS + of_version, CONCURRENT_TRIALS)
+    run_concurrently(SCENARIOS, CONCURRENT_TRIALS)
     run_concurrently(timing_scenarios.SCENARIOS, 1)
     run_concurrently([large_states, step_cost] if arguments.scenario else [large_states], 1)
     run_concurrently([mistakes_lose_no_work], len(languages))
@@ -129,9 +125,8 @@ def run_all(arguments):
         arguments.scratch / "previous", arguments.begun_by / "tests/integration/conformance"
     )
     run_concurrently([generated_programs], 2, range(arguments.seed, arguments.seed + arguments.programs), earlier)
-    if version >= 3:
-        run_concurrently(WITH_EARLIER_WORKERS if earlier else [], len(languages), earlier)
-        run_concurrently([orders_get_their_messages_despite_kills], len(languages))
+    run_concurrently(WITH_EARLIER_WORKERS if earlier else [], len(languages), earlier)
+    run_concurrently([orders_get_their_messages_despite_kills], len(languages))
     run_concurrently([leader_killed], len(languages), LeaderKiller(cluster, len(languages)))
 
 

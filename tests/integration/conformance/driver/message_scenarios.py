@@ -127,9 +127,11 @@ def repeated_send_does_not_reach_the_next_holder(t):
     expect("the code for a cancelled job", result.get("code"), "wrong_state")
 
 
-def receive_is_postponed_in_an_older_cluster(t):
+def receive_is_postponed_if_messages_are_unreadable(t):
+    proxy = t.proxy().open()
+    proxy.before = lambda exchange: (501, {}) if exchange.path.endswith("/messages") else None
     job_id, plain = t.enqueue(receives=receives(0)), t.enqueue()
-    worker = t.worker(concurrency=2)
+    worker = t.worker(concurrency=2, servers=[proxy.url])
     expect("the used attempts", t.await_state(job_id, "scheduled")["attempt"], 0)
     t.expect_one_attempt(plain)
     until("the worker warns", lambda: "its messages cannot be read" in worker.log_path.read_text())
@@ -208,5 +210,5 @@ SCENARIOS = [
     retried_job_keeps_its_positions,
     reschedule_keeps_unread_messages,
     repeated_send_does_not_reach_the_next_holder,
+    receive_is_postponed_if_messages_are_unreadable,
 ]
-BEFORE_VERSION_3 = [receive_is_postponed_in_an_older_cluster]

@@ -109,5 +109,6 @@ SCENARIOS = [
     ordered_outcomes_are_split_in_order,
     ordered_outcomes_keep_their_order_in_a_shutdown,
     ordered_outcomes_keep_their_leases_while_they_wait,
+    postponed_outcome_holds_back_the_later_ones,
+    stopping_releases_the_jobs_after_a_postponed_outcome,
 ]
-SINCE_VERSION_4 = [postponed_outcome_holds_back_the_later_ones, stopping_releases_the_jobs_after_a_postponed_outcome]

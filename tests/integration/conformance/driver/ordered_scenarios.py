@@ -108,32 +108,13 @@ def ordered_batch_rejects_steps(t):
     require("the error names the rule", "Steps, cursors and waits are not available" in t.await_state(job, "dead")["error"])
 
 
-def ordered_handler_gets_single_jobs_from_an_older_cluster(t):
-    ids = enqueue_group(t, {}, {}, {})
-    worker = t.worker(concurrency=10, options=ordered(10))
-    t.await_state(ids[-1], "succeeded")
-    expect("the calls", calls_of(worker, ids), ["0", "1", "2"])
-    until("the worker warns", lambda: "Ordered batches have one job each" in worker.log_path.read_text())
-
-
-def ordered_handler_gets_batches_from_any_cluster_that_has_them(t):
-    """Version 3 rejects the batch size, which must not make the worker give up ordered batches."""
-    ids = enqueue_group(t, {}, {}, {})
-    worker = t.worker(concurrency=10, options=ordered(10))
-    t.await_state(ids[-1], "succeeded")
-    expect("the calls", calls_of(worker, ids), ["012"])
-    require("the worker does not warn", "Ordered batches have one job each" not in worker.log_path.read_text())
-
-
 SCENARIOS = [
     batch_does_not_wait_for_jobs_that_it_blocks,
     batch_of_many_groups_fills,
     ordered_batches_hold_one_group_each,
-    ordered_handler_gets_batches_from_any_cluster_that_has_them,
+    ordered_batches_of_many_groups_are_full,
     ordered_batch_stops_at_a_failure,
     ordered_batch_is_repeated_after_a_crash,
     ordered_batch_repeats_the_successors_of_a_lost_lease,
     ordered_batch_rejects_steps,
 ]
-SINCE_VERSION_4 = [ordered_batches_of_many_groups_are_full]
-BEFORE_VERSION_3 = [ordered_handler_gets_single_jobs_from_an_older_cluster]

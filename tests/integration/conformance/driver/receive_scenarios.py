@@ -167,5 +167,5 @@ SCENARIOS = [
     timeout_is_kept_after_a_shutdown,
     *WITH_TYPES,
     stored_receive_decides_about_an_unfit_message,
+    success_warns_of_unread_messages,
 ]
-SINCE_VERSION_4 = [success_warns_of_unread_messages]

@@ -35,5 +35,5 @@ def large_states(t):
 
 
 def step_cost(t):
-    """Writes 2 GB to each node before cluster version 4, so it runs only if it is named."""
+    """A measurement, which runs only if it is named."""
     return run_steps(t, 900, 1, 4)

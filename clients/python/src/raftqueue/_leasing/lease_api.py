@@ -16,11 +16,6 @@ from .pending_outcomes import PendingOutcomes
 _WARNING_INTERVAL_SECONDS = 30.0
 _STATE_LANE = "state"  # State writes can be large and slow, so plain extensions must not share their requests.
 
-# The fields of an extension that need cluster version 4, and how long they are omitted after a node has rejected one.
-_NEW_FIELDS = ("progressSequence", "resumePatch", "resumeBase")
-_NEW_FIELDS_PAUSE_SECONDS = 60
-_TOO_NEW = {"status": "not_applied"}
-
 # Extensions and releases are small and urgent, so they leave a frozen node sooner than other requests. The timeout is still
 # long enough for the response of a node that has no leader, which shows that the node is alive.
 URGENT_TIMEOUT_SECONDS = 5.0
@@ -41,16 +36,6 @@ def reduced(item: Json) -> Json | None:
     return plain | {"error": _OMITTED_ERROR} if item.get("error", _OMITTED_ERROR) != _OMITTED_ERROR else None
 
 
-def _without_new_fields(item: Json) -> Json:
-    """Omitting a patch leaves it unconfirmed."""
-    omitted = (*_NEW_FIELDS, "resumeSequence", "progressed") if "resumePatch" in item else _NEW_FIELDS
-    return {name: value for name, value in item.items() if name not in omitted}
-
-
-def _is_too_new(error: RaftQueueError) -> bool:
-    return error.code == "upgrade_required" or any(pointer.rpartition("/")[2] in _NEW_FIELDS for pointer in error.pointers)
-
-
 def encode_item(item: Json) -> bytes | Json:
     """Returns an item's JSON text, or the result for an item that has none."""
     try:
@@ -68,11 +53,6 @@ class LeaseApi:
         self.urgent_timeout = GrowingTimeout(URGENT_TIMEOUT_SECONDS, 60)
         self._batcher = Batcher(self._send_batch, idempotent=True)
         self._warned_at = -math.inf
-        self._new_fields_from = -math.inf
-
-    @property
-    def sends_new_fields(self) -> bool:
-        return time.monotonic() >= self._new_fields_from
 
     async def aclose(self) -> None:
         await self._batcher.abort()
@@ -80,12 +60,6 @@ class LeaseApi:
 
     async def send(self, verb: str, item: Json) -> Json:
         """Sends an ack, nack, reschedule, release or extend, and returns its result. Repeating any of them is safe."""
-        result = await self._send_item(verb, item)
-        return await self._send_item(verb, item) if result is _TOO_NEW else result
-
-    async def _send_item(self, verb: str, item: Json) -> Json:
-        if verb == "extend" and not self.sends_new_fields:
-            item = _without_new_fields(item)
         if not isinstance(encoded := encode_item(item), bytes):
             return encoded
         lane = _STATE_LANE if verb == "extend" and "resumeSequence" in item else verb
@@ -117,14 +91,7 @@ class LeaseApi:
         timeout = self.urgent_timeout if verb in ("extend", "release") else None
         is_costly = len(items) == 1 and lane != "extend"
         diagnosis = Diagnosis(encode_list(verb + "s", [b'{"token":"probe"}']), is_costly=is_costly)
-        try:
-            reply = await self.transport.request(
-                "POST", f"/v1/leases/{verb}", encode_list(verb + "s", items), timeout=timeout, diagnosis=diagnosis
-            )
-        except RaftQueueError as error:
-            if verb != "extend" or not _is_too_new(error):
-                raise
-            # Splitting the batch would only multiply the rejections.
-            self._new_fields_from = time.monotonic() + _NEW_FIELDS_PAUSE_SECONDS
-            return [_TOO_NEW] * len(items)
+        reply = await self.transport.request(
+            "POST", f"/v1/leases/{verb}", encode_list(verb + "s", items), timeout=timeout, diagnosis=diagnosis
+        )
         return list(reply["results"])

@@ -250,7 +250,7 @@ class LeaseKeeper:
 
     async def _send_state(self, item: Json, state: State) -> Json:
         """Sends what has changed since the stored version, or the whole state if there is none or the patch is not applied."""
-        if self._stored and self._api.sends_new_fields:
+        if self._stored:
             result = await self._send("extend", item | state.patch_fields(self._stored))
             if result.get("resumeSequence", 0) >= state.sequence:
                 self._stored = state

@@ -1,14 +1,12 @@
 """Requests jobs whenever a worker can start them."""
 
 import asyncio
-import time
 from dataclasses import dataclass
 
 from .._diagnosis import UNDELIVERABLE, Diagnosis
 from .._dispatcher import Dispatcher
 from .._errors import OutcomeUnknownError, RaftQueueError, is_rejection
 from .._failover import GrowingTimeout
-from .._logs import logger
 from .._models import Json
 from .._options import encode
 from .._state import WorkerState
@@ -20,7 +18,15 @@ _MAX_JOBS = 1000
 # A poll on a dead connection times out early enough for its repetition to recover a default lease of 30 seconds.
 _POLL_MS = 10_000
 _SHORT_POLL_MS = 1_000
-_SEQUENCE_PAUSE_SECONDS = 60
+
+# A worker needs cluster version 4, but the role `work` may not read the version. Its requests therefore have an
+# `orderedBatchSize` until one succeeds, because every older cluster rejects that field before it leases anything. Batches of one
+# job do not change which jobs are leased.
+_VERSION_CHECK: Json = {"orderedBatchTypes": ["*"], "orderedBatchSize": 1}
+_CLUSTER_TOO_OLD = (
+    "This worker needs cluster version 4, and leases no jobs until the cluster has it. "
+    "Update all nodes. If they then run release 1.2.0, also run 'raftqueue cluster upgrade'."
+)
 
 
 @dataclass
@@ -35,9 +41,10 @@ class _Request:
         body = encode({**self.fields, "waitMs": wait_ms})
         return b'%b,"finish":%b}' % (body[:-1], self.finish) if self.finish else body
 
-    def is_too_new(self, field: str, error: RaftQueueError) -> bool:
-        """Returns whether the cluster or the node may have rejected the request because it is too old for this field."""
-        return field in self.fields and (error.code == "upgrade_required" or f"/{field}" in error.pointers)
+
+def _is_cluster_too_old(error: RaftQueueError) -> bool:
+    """Nodes before release 1.2.0 do not know the field."""
+    return error.code == "upgrade_required" or "/orderedBatchSize" in error.pointers
 
 
 class LeaseLoop:
@@ -49,8 +56,7 @@ class LeaseLoop:
         self._state = state
         self._fields = fields
         self._keyed = True
-        self._sequences_from = 0.0
-        self._batch_size_from = 0.0
+        self._has_cluster_version = False
         self._unanswered: _Request | None = None
         self._was_rejected = False
         self._has_prefetched = False
@@ -71,10 +77,14 @@ class LeaseLoop:
                 self._api.pending_outcomes.close()
                 # A proxy can reject a request for its outcomes, for example for their size, and would reject every repetition.
                 is_final = (400 <= error.status < 500 and error.status != 429) or error.status == 501
-                if is_rejection(error) or error.code == UNDELIVERABLE or (request.finish and is_final):
+                if _is_cluster_too_old(error):
+                    self._unanswered = None
+                    self._api.warn(RaftQueueError(_CLUSTER_TOO_OLD))
+                elif is_rejection(error) or error.code == UNDELIVERABLE or (request.finish and is_final):
                     self._adapt_to(request, error)
                     continue
-                self._api.warn(error)
+                else:
+                    self._api.warn(error)
                 failures += 1
                 pause_seconds = backoff_seconds(failures)
             if pause_seconds and self._state.is_leasing:
@@ -116,12 +126,11 @@ class LeaseLoop:
             fields["queues"] = [
                 each for each in fields["queues"] if (each if isinstance(each, str) else each["name"]) not in blocked
             ]
-        batch_size = fields.pop("orderedBatchSize", None)
-        if time.monotonic() < self._sequences_from:
-            del fields["orderedBatchTypes"]
-        elif batch_size and time.monotonic() >= self._batch_size_from:
-            fields["orderedBatchSize"] = min(batch_size, _MAX_JOBS)
-        if not self._dispatcher.may_pull_ahead:
+        if "orderedBatchSize" in fields:
+            fields["orderedBatchSize"] = min(fields["orderedBatchSize"], _MAX_JOBS)
+        if not self._has_cluster_version:
+            fields = _VERSION_CHECK | fields
+        if not (self._has_cluster_version and self._dispatcher.may_pull_ahead):
             fields.pop("pullAheadMs", None)
         if not self._was_rejected and (prefetch := min(self._dispatcher.prefetch.limit, _MAX_JOBS - max_jobs)):
             fields["prefetch"] = prefetch
@@ -136,6 +145,8 @@ class LeaseLoop:
         # A request that leaves out a queue is short, because that queue's postponed outcomes may succeed meanwhile.
         has_all_queues = len(request.fields["queues"]) == len(self._fields["queues"])
         wait_ms = 0 if request.finish else _POLL_MS if request.key and has_all_queues else _SHORT_POLL_MS
+        if not self._has_cluster_version and "pullAheadMs" in self._fields:
+            wait_ms = 0  # The version check cannot be combined with pulling ahead, so the next request must follow it at once.
         if wait_ms or not self._has_prefetched:
             self._api.pending_outcomes.close()
         reply: Json = {}
@@ -167,6 +178,7 @@ class LeaseLoop:
     def _accept(self, request: _Request, reply: Json, *, is_stale: bool = False) -> None:
         jobs, max_jobs = reply["jobs"], request.fields["maxJobs"]
         self._unanswered, self._was_rejected, self._has_prefetched = None, False, len(jobs) > max_jobs
+        self._has_cluster_version = True
         self._dispatcher.accept(
             jobs[:max_jobs], jobs[max_jobs:], is_stale=is_stale, ordered_types=self._fields.get("orderedBatchTypes", [])
         )
@@ -177,11 +189,6 @@ class LeaseLoop:
             # A request for queues of several shards cannot have a key. Such polls are short, because a stopping worker has to
             # wait for their responses.
             self._keyed = False
-        elif request.is_too_new("orderedBatchSize", error):
-            self._batch_size_from = time.monotonic() + _SEQUENCE_PAUSE_SECONDS
-        elif request.is_too_new("orderedBatchTypes", error):
-            logger.warning("Ordered batches have one job each for now. %s", error)
-            self._sequences_from = time.monotonic() + _SEQUENCE_PAUSE_SECONDS
         elif request.finish or "prefetch" in request.fields:
             self._was_rejected = True
         else:

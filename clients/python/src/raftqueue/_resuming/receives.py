@@ -78,7 +78,7 @@ class Receives:
                     yield self._fetch(message_name, index)
                 with control.transaction():
                     control.raise_if_ended()
-                    if self._read_error:  # Neither an outage nor an older cluster may use up the job's attempts.
+                    if self._read_error:  # An outage must not use up the job's attempts.
                         control.warn(reason := f"The job is postponed, because its messages cannot be read: {self._read_error}")
                         self._suspension.start(key, None, {"reason": reason, "delayMs": _UNREADABLE_DELAY_MS}, "")
                     if not is_open:

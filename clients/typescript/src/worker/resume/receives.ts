@@ -117,7 +117,7 @@ export class Receives {
     return this.#fetched.get(name)?.find((message) => message.index === index);
   }
 
-  /** Returns a release if the messages cannot be read. Neither an outage nor an older cluster may use up the job's attempts. */
+  /** Returns a release if the messages cannot be read. An outage must not use up the job's attempts. */
   async #fetch(name: string, index: number): Promise<Start | undefined> {
     try {
       if (!this.#find(name, index)) this.#fetched.set(name, await this.#run.inputs.readMessages(name, index));

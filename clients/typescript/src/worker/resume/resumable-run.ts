@@ -46,7 +46,7 @@ export class ResumableRun {
     return this.#parts?.run.writer.unsaved;
   }
 
-  /** The messages that a reschedule drops. The field is omitted if there are none, because an older cluster rejects it. */
+  /** The messages that a reschedule drops, if there are any. */
   get readMessages(): { name: string; count: number }[] | undefined {
     const counts = this.#has("receives") ? [...this.#open().receives.readCounts] : [];
     return counts.length > 0 ? counts.map(([name, count]) => ({ name, count })) : undefined;

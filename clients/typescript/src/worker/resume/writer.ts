@@ -14,7 +14,7 @@ export interface StateKeeper {
   readonly logs?: { add(message: string, level: string): void };
   /** Replaces `SAVE_DELAY_MS`. */
   readonly saveDelayMs?: number;
-  /** Whether the cluster is expected to accept a `resumePatch` in place of the `resumeState`. */
+  /** Whether `store` accepts a `resumePatch` in place of the `resumeState`. A test job's does not. */
   readonly acceptsPatches?: boolean;
   store(fields: Record<string, unknown>): Promise<LeaseResult | undefined>;
 }

@@ -130,8 +130,10 @@ internal sealed partial class NodeLifetime(
         }
 
         LogStarted(_logger, directory.FullPath);
-        if (_node.Node.Status() is { ClusterVersion: > 0 } status && status.ClusterVersion < status.MaxClusterVersion)
-            LogOlderVersion(_logger, status.ClusterVersion, status.MaxClusterVersion);
+        NodeStatus status = _node.Node.Status();
+        byte version = Math.Max(status.ClusterVersion, ClusterVersions.Automatic); // an older one is about to rise
+        if (status.ClusterVersion != ClusterVersions.None && version < status.MaxClusterVersion)
+            LogOlderVersion(_logger, version, status.MaxClusterVersion);
         _ = WatchAsync(_node);
     }
 

@@ -9,10 +9,14 @@ public static class ClusterVersions
     /// <summary>The version of a state to which no entry has been applied, and of an entry that introduces no version.</summary>
     public const byte None = 0;
 
-    /// <summary>
-    /// The version of release 1.0. Every 1.x release restores the backups of all earlier ones, so this must not rise before 2.0.
-    /// </summary>
+    /// <summary>The version of release 1.0. Every release opens the data of all earlier ones, so this never rises.</summary>
     public const byte Oldest = 2;
+
+    /// <summary>
+    /// The version to which an older cluster rises by itself, because workers need it. The previous release must support it, so
+    /// that nodes can still be rolled back.
+    /// </summary>
+    public const byte Automatic = 4;
 
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
     public const byte Newest = 4;

@@ -96,6 +96,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
         AppliedView applied = link.Applied;
         if (_tickIndex <= applied.Index && TickIsDue(applied, nowMicroseconds))
             Tick(applied, nowMicroseconds);
+        replica.Upgrades.RaiseAutomatically(nowMicroseconds);
         replica.Upgrades.Run(nowMicroseconds);
         if (MayPropose(CommandType.ScheduleTimes))
             _schedules.Run(nowMicroseconds);

@@ -11,12 +11,14 @@ internal sealed class UpgradeDuty(ShardReplica replica, NodeShared node)
 {
     private const long PollMicroseconds = 2_000_000;
     private const long MaxPollMicroseconds = 16 * PollMicroseconds;
+    private const long AutomaticSpacingMicroseconds = 100_000;
 
     private (Term Term, LogIndex Index) _proposed;
     private Poll? _poll;
     private ulong _lastPollNumber = node.FirstNumber;
     private long _pollMicroseconds = PollMicroseconds;
     private ulong _lastShorterPollNumber = node.FirstNumber;
+    private long _nextAutomaticAt;
 
     /// <summary>
     /// The version for the first entry of a new cluster: the newest that all members support. A member that is down counts
@@ -68,6 +70,20 @@ internal sealed class UpgradeDuty(ShardReplica replica, NodeShared node)
         foreach (NodeId member in Unconfirmed(poll))
             NodeMessageCodec.Send(node, member, replica.Shard, NodeMessageKind.UpgradePoll, poll.Number);
         return ClusterChangeResult.InProgress;
+    }
+
+    /// <summary>
+    /// Starts the upgrade to <see cref="ClusterVersions.Automatic"/> as soon as all members support it, with the checks of an
+    /// operator's request. Called before <see cref="Run"/>.
+    /// </summary>
+    public void RaiseAutomatically(long nowMicroseconds)
+    {
+        bool isNeeded = replica.Shard.Value == 0 && replica.Link.Applied.ClusterVersion < ClusterVersions.Automatic;
+        // An open poll may be that of an operator's request for a later version, and must not be replaced.
+        if (!isNeeded || nowMicroseconds < _nextAutomaticAt || OpenPoll(nowMicroseconds) is not null)
+            return;
+        if (Raise(ClusterVersions.Automatic, nowMicroseconds) == ClusterChangeResult.Unsupported)
+            _nextAutomaticAt = nowMicroseconds + AutomaticSpacingMicroseconds;
     }
 
     /// <summary>Responds to a leader's poll. The handshake of the connection states which versions this node supports.</summary>

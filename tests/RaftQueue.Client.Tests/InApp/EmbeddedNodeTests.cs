@@ -42,21 +42,20 @@ public sealed class EmbeddedNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task AnOlderClusterVersionIsReportedAndRisesOnlyOnRequest()
+    public async Task AnOldClusterVersionRisesTo4ByItself()
     {
         await EmbeddedDirectory.CreateAsync(Data, ClusterVersions.Oldest);
         string id;
         using (IHost first = Build())
         {
             id = (await ClientOf(first).EnqueueAsync("mail", "Ada")).Id;
-            Assert.Equal(ClusterVersions.Oldest, (await ClientOf(first).Administration.GetClusterAsync()).ClusterVersion);
+            await Eventually.TrueAsync(async () => (await ClientOf(first).Administration.GetClusterAsync()).ClusterVersion == 4);
             Assert.Equal(ClusterVersions.Newest, await ClientOf(first).Administration.UpgradeClusterAsync());
         }
 
         using IHost host = Build();
         Assert.Equal(ClusterVersions.Newest, await ClientOf(host).Administration.UpgradeClusterAsync());
         Assert.Equal(JobState.Ready, (await ClientOf(host).GetJobAsync(id))!.State);
-        Assert.Single(_log.Lines, line => line.Text.Contains("UpgradeClusterAsync", StringComparison.Ordinal));
     }
 
     [Fact]

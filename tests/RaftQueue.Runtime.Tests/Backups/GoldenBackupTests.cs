@@ -6,7 +6,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Every 1.x release must restore the backups of all earlier 1.x releases to the same state.</summary>
+/// <summary>Every release must restore the backups of all earlier releases to the same state.</summary>
 public sealed class GoldenBackupTests
 {
     private const string BackupName = "backup.br";
@@ -24,10 +24,25 @@ public sealed class GoldenBackupTests
         string[] expected = files.ReadLines(ExpectedName);
         byte[] backup = files.ReadCompressed(BackupName);
 
-        List<string> actual = files.Run("the backup cannot be restored.", () => RestoreAndDescribe(backup));
+        List<string> actual = files.Run("the backup cannot be restored.", () => RestoreAndDescribe(backup, version));
 
         if (!actual.SequenceEqual(expected))
             throw files.Mismatch($"the restored cluster differs from {ExpectedName}:\n{string.Join('\n', actual)}");
+    }
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    public void ARestoredClusterReachesVersion4ByItselfAndServesTheSameJobs(byte version)
+    {
+        var files = new GoldenFiles(version);
+        Assert.Equal(
+            files
+                .ReadLines(ExpectedName)
+                .Select(line => line.Replace($"version {version}:", "version 4:", StringComparison.Ordinal)),
+            RestoreAndDescribe(files.ReadCompressed(BackupName), ClusterVersions.Newest, waitMs: 2_000)
+        );
     }
 
     /// <summary>The number is a literal, so that dropping a version cannot also drop the test of its backup.</summary>
@@ -35,9 +50,11 @@ public sealed class GoldenBackupTests
     public void EveryVersionSinceTheFirstReleaseIsSupported() => Assert.Equal(2, ClusterVersions.Oldest);
 
     /// <summary>Describes the restored state of each shard, and the jobs that the new cluster then hands out.</summary>
-    private static List<string> RestoreAndDescribe(byte[] backup)
+    /// <param name="maxVersion">The newest version that the node supports, which can keep the cluster at the backup's.</param>
+    private static List<string> RestoreAndDescribe(byte[] backup, byte maxVersion, int waitMs = 0)
     {
         using var cluster = new SimulatedCluster(1, GoldenFiles.Shards, seed: 1);
+        cluster[1].InstalledRelease = maxVersion;
         using (var file = new BackupFile(new MemoryStream(backup), "backup"))
             cluster.Clock.JumpWallMs(file.TakenAtMs - cluster.Clock.WallUnixMs);
         List<string> lines = [$"{cluster.Restore(cluster[1], backup)} jobs"];
@@ -48,6 +65,7 @@ public sealed class GoldenBackupTests
         }
 
         Start(cluster);
+        cluster.RunFor(waitMs);
         foreach (string queue in s_queues)
         {
             CommandOutcome outcome = cluster.Await(cluster.LeaseAsync(cluster[1], queue, 10, 0), "leases");
@@ -81,7 +99,7 @@ public sealed class GoldenBackupTests
         foreach (string queue in s_queues)
             cluster.Enqueue(cluster[1], queue, $"\"for {queue}\"");
         byte[] backup = BackUp(cluster);
-        List<string> lines = RestoreAndDescribe(backup);
+        List<string> lines = RestoreAndDescribe(backup, files.Version);
         Assert.All(s_queues, queue =>
             Assert.Contains(lines, line => line.EndsWith($"\"for {queue}\"", StringComparison.Ordinal))
         );

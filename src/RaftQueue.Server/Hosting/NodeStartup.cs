@@ -36,6 +36,7 @@ internal static class NodeStartup
             new NodeLog(logger),
             transfers => options.IsEmbedded ? new NodePeers(new NoPeers(), new NoPeers()) : Connect(options, transfers, failed),
             WarmsUpJit: RuntimeFeature.IsDynamicCodeCompiled,
+            TrustsWallClock: options.TestClock is not null,
             Cores: Environment.ProcessorCount
         );
         long volumeBytes = StateLimit.VolumeBytes(options.DataDirectory);

@@ -95,7 +95,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         if (options.Http.IsHttps)
             options = options with { HttpsCertificate = new HttpsCertificate(configuration) };
-        var clock = new SystemClock();
+        IClock clock = options.TestClock ?? new SystemClock();
         var connections = new OpenConnections(options.HttpLimits.MaxConnections, clock);
         var faktory = new FaktoryListener();
         WebApplication app = WebHosting.Build(options, configuration, connections, faktory);

@@ -162,6 +162,9 @@ public sealed record ServerOptions
     /// <summary>The size of a log segment. It is not a setting; tests lower it, because a node fills four with zeros.</summary>
     internal long WalSegmentBytes { get; init; } = NodeOptions.DefaultWalSegmentBytes;
 
+    /// <summary>A clock whose wall time is the cluster time. It is not a setting; a test gives all nodes the same one.</summary>
+    internal IClock? TestClock { get; init; }
+
     /// <summary>Whether the node runs inside an application, without a peer network. It is not a setting.</summary>
     internal bool IsEmbedded { get; init; }
 

@@ -53,7 +53,8 @@ internal sealed record FinishingLease(
             FinishKey = key,
         };
         ulong before = node.Parts.Shared.LastRequestNumber;
-        Task<LeaseOutcome> response = new LeaseService(node).LeaseAsync(Caller.Anonymous, request, disconnected);
+        // An anonymous request may not wait once the cluster has an access token.
+        Task<LeaseOutcome> response = new LeaseService(node).LeaseAsync(Caller.Administrator, request, disconnected);
         batches.ForEach(batch => batch.Dispose());
         (_firstAttempt, _firstAttemptNs) = (RecordRequestNumber(Lease, node, before)?.Task, History.NextNs());
         foreach ((Operation call, IReadOnlyList<ModelItem> items) in Outcomes)

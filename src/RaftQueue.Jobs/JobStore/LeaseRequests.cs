@@ -151,7 +151,7 @@ internal sealed class LeaseRequests(
             // Claims are not renewed while urgent jobs are ahead, so that happens before the first job of a lower priority.
             int previousPriority = priority;
             priority =
-                (queue.HasLimits || queue.Record.ReadyLimited > 0) && _state.Gates.PriorityPrecedesReservations
+                (queue.HasLimits || queue.Record.ReadyLimited > 0) && !ReservationReplay.IgnoresPriority(_state)
                     ? _jobs.Load(slot).Priority
                     : 0;
             if (priority < previousPriority && PermitReservations.MayHaveNominee(queue))
@@ -175,7 +175,7 @@ internal sealed class LeaseRequests(
     private long NextReady(QueueState queue, scoped ref LeaseBudget budget)
     {
         long reserved = states.Limited.NextReserved(queue);
-        if (reserved != 0 && !_state.Gates.PriorityPrecedesReservations)
+        if (reserved != 0 && ReservationReplay.IgnoresPriority(_state))
             return reserved;
         long next = queue.NextReady();
         long limited = states.Limited.Next(queue, ref budget.Promotions, budget.Permits);

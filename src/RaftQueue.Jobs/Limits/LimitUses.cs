@@ -317,7 +317,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     public bool Outranks(int priority, in PermitClaim claim) =>
         priority > 0
         && claim.ReservesSlot
-        && state.Gates.PriorityPrecedesReservations
+        && !ReservationReplay.IgnoresPriority(state)
         && priority > state.Jobs.Load(claim.Slot).Priority;
 
     /// <summary>Finds a waiting queue that can use the reserved permit now.</summary>

@@ -84,8 +84,8 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     }
 
     /// <summary>
-    /// One bit for each of the <see cref="Nominee"/>'s limits, which is set if a later job took its last permit. It is 0 without
-    /// <see cref="VersionGates.ReservesAgainstAllRivals"/>.
+    /// One bit for each of the <see cref="Nominee"/>'s limits, which is set if a later job took its last permit. It has other
+    /// values in <see cref="ReservationReplay"/>.
     /// </summary>
     public int LostLimits
     {

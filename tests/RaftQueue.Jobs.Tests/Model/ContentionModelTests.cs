@@ -15,7 +15,7 @@ public sealed class ContentionModelTests
         for (int seed = 0; seed < TestRuns.Times(24); seed++)
         {
             byte VersionAt(long index) =>
-                index < seed % 3 * 40 ? (byte)(ClusterVersions.Oldest + (seed % 2)) : ClusterVersions.Newest;
+                index < seed % 3 * 40 ? (byte)(ClusterVersions.Oldest + (seed / 3 % 3)) : ClusterVersions.Newest;
             coverage.Add(
                 ModelRun.CheckContention(seed, (index, atMs, commands) => Entries.Build(index, atMs, commands, VersionAt(index)))
             );

@@ -72,12 +72,8 @@ internal sealed class BorrowedClaims(ShardState state, LimitUses uses)
         // A job that has already lost another limit is waiting for this one too, whichever limit holds its wait list.
         if (queue.Limited.LostLimits == 0 && !IsFirstAtOtherLimit(queue, claim.Slot, name, now))
             return;
-        if (!state.Gates.ReservesAgainstAllRivals)
-        {
-            queue.Limited.IsOvertaken = true;
+        if (ReservationReplay.TryRecordPermitLeft(state, queue.Limited))
             return;
-        }
-
         Overtaking.RecordLastPermit(state, job, name, byLaterJob: true);
         Overtaking.Update(state, job);
     }
@@ -106,7 +102,7 @@ internal sealed class BorrowedClaims(ShardState state, LimitUses uses)
         RankOf(right).CompareTo(RankOf(left)) is not 0 and int order ? order : left.SequenceCompareTo(right);
 
     private (long, bool) RankOf(ReadOnlySpan<byte> name) =>
-        (SlowSpanMs(name), state.Gates.ReservesAgainstAllRivals && state.Limits.PatternFor(name) is not null);
+        (SlowSpanMs(name), !ReservationReplay.IgnoresPatterns(state) && state.Limits.PatternFor(name) is not null);
 
     private long SlowSpanMs(ReadOnlySpan<byte> name) =>
         state.Limits.For(name) is { } limit && PermitReservations.HasSlowRate(limit) ? limit.Rate!.PerMs : 0;

@@ -3,22 +3,17 @@ namespace RaftQueue.Jobs;
 /// <summary>
 /// Decides when a nominee of <see cref="PermitReservations"/> is overtaken: once later jobs have taken the last permit of
 /// every limit that it lacks. While it still waits for an earlier job, which may run for hours, a reservation would only leave
-/// its other limits idle. Before <see cref="VersionGates.TreatsAllRivalsAlike"/>, one later job with fewer limits sufficed.
+/// its other limits idle.
 /// </summary>
 internal static class Overtaking
 {
-    /// <summary>
-    /// The value of <see cref="LimitWaitLists.LostLimits"/> once a job with fewer limits has overtaken the nominee.
-    /// </summary>
-    public const int AllLimits = int.MaxValue;
-
     /// <summary>
     /// Records which job took the last permit of one of the nominee's limits. <see cref="Update"/> must follow.
     /// </summary>
     public static void RecordLastPermit(ShardState state, in JobRecord nominee, ReadOnlySpan<byte> name, bool byLaterJob)
     {
         LimitWaitLists lists = state.Queues.At(nominee.Queue).Limited;
-        if (lists is { IsOvertaken: true, LostLimits: 0 }) // by a job with fewer limits, before the upgrade
+        if (ReservationReplay.WasOvertakenInVersion2(lists))
             return;
         int bit = 1;
         for (var names = new LimitNames(state.AllLimitsOf(nominee)); names.MoveNext() && !names.Current.SequenceEqual(name); )
@@ -49,7 +44,8 @@ internal static class Overtaking
     /// other. The later job that holds one may also run for hours, and must not stop the other customers.
     /// </summary>
     public static bool AwaitsPatternLimit(ShardState state, JobRecord nominee, List<byte[]> needed) =>
-        state.Queues.At(nominee.Queue).Limited is { IsOvertaken: true, LostLimits: not (0 or AllLimits) }
+        state.Queues.At(nominee.Queue).Limited is { IsOvertaken: true } lists
+        && !ReservationReplay.WasOvertaken(lists)
         && needed.Exists(name =>
             state.Limits.PatternFor(name) is not null
             && state.LimitUses.FreeSlots(name, state.Now, PermitRequester.Of(nominee)) <= 0

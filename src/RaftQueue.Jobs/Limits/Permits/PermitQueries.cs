@@ -122,7 +122,7 @@ public sealed class PermitQueries
     /// urgent jobs can keep using its reserved permit.
     /// </summary>
     private long LastLimitOfOvertaken(QueueState queue) =>
-        _state.Gates.PriorityPrecedesReservations
+        !ReservationReplay.IgnoresPriority(_state)
         && PermitReservations.OvertakenJob(queue) is not 0 and long slot
         && LackedBy(slot) is [long limit]
             ? limit

@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs;
 /// The job that wants a permit, as far as reservations distinguish jobs. The default value can use no reserved permit.
 /// </summary>
 /// <param name="Sequence">The job's sequence, if it may use a permit that is reserved for it, and otherwise 0.</param>
-/// <param name="Priority">See <see cref="VersionGates.PriorityPrecedesReservations"/>.</param>
+/// <param name="Priority">A job may use a permit that is reserved for a job of a lower priority.</param>
 internal readonly record struct PermitRequester(ulong Sequence = 0, int Priority = 0)
 {
     public static PermitRequester Of(in JobRecord job) => new(job.Sequence, job.Priority);

@@ -145,15 +145,8 @@ internal sealed class PermitReservations(ShardState state, PermitFetches fetches
     private bool RecordLastPermit(in JobRecord job, in JobRecord nominee, ReadOnlySpan<byte> name)
     {
         bool isLater = Precedes(nominee, job);
-        if (!_state.Gates.TreatsAllRivalsAlike && isLater && PermitsOf(job).Count < PermitsOf(nominee).Count)
-        {
-            LimitWaitLists lists = _queues.At(nominee.Queue).Limited;
-            (lists.IsOvertaken, lists.LostLimits) = (true, _state.Gates.ReservesAgainstAllRivals ? Overtaking.AllLimits : 0);
-            return true;
-        }
-
-        if (!_state.Gates.ReservesAgainstAllRivals)
-            return false;
+        if (ReservationReplay.RecordLastPermit(_state, job, nominee, isLater) is { } isOvertaken)
+            return isOvertaken;
         Overtaking.RecordLastPermit(_state, nominee, name, isLater);
         return isLater && Overtaking.Update(_state, nominee);
     }
@@ -257,7 +250,7 @@ internal sealed class PermitReservations(ShardState state, PermitFetches fetches
     }
 
     private bool Outranks(long slot, long other) =>
-        _state.Gates.PriorityPrecedesReservations && _jobs.Load(slot).Priority > _jobs.Load(other).Priority;
+        !ReservationReplay.IgnoresPriority(_state) && _jobs.Load(slot).Priority > _jobs.Load(other).Priority;
 
     private bool CanStart(QueueState queue, long slot) =>
         _jobs.Load(slot) is var job && fetches.FirstExhausted(queue, _state.AllLimitsOf(job), PermitRequester.Of(job)).IsEmpty;

@@ -23,15 +23,6 @@ public static class NodeIdentityFile
     /// </summary>
     private const string Format = "raftqueue-directory-14";
 
-    /// <summary>The logs of these formats would be replayed by other rules than those that first applied them.</summary>
-    private static readonly string[] PrereleaseFormats =
-    [
-        "raftqueue-directory-10",
-        "raftqueue-directory-11",
-        "raftqueue-directory-12",
-        "raftqueue-directory-13",
-    ];
-
     public static bool Exists(IDisk disk, string directory) =>
         disk.FileExists(Path.Combine(directory, Name)) || disk.FileExists(Path.Combine(directory, CopyName));
 
@@ -61,7 +52,6 @@ public static class NodeIdentityFile
     /// <param name="problems">If not null, receives a message for each copy that is missing or corrupt.</param>
     /// <exception cref="StorageCorruptedException">No copy is intact.</exception>
     /// <exception cref="NodeIdentityMismatchException">The directory's files have a different format.</exception>
-    /// <exception cref="UnsupportedFormatException">An incompatible prerelease wrote the directory.</exception>
     public static NodeIdentity? Read(IDisk disk, string directory, ICollection<string>? problems = null)
     {
         if (!Exists(disk, directory))
@@ -202,8 +192,7 @@ public static class NodeIdentityFile
                 values[line[..equals]] = line[(equals + 1)..];
         }
 
-        if (values.TryGetValue("format", out string? format) && PrereleaseFormats.Contains(format))
-            throw new UnsupportedFormatException("the data", isPrerelease: true);
+        string? format = values.GetValueOrDefault("format");
         if (format is not null and not Format)
         {
             throw new NodeIdentityMismatchException(

@@ -9,7 +9,7 @@ namespace RaftQueue.Cli.Tests;
 /// <summary>
 /// Tests the data directories and backups of earlier versions, which <c>tests/scripts/save-fixtures.sh</c> saves. Each comes from
 /// a single node that was killed. Its checkpoint and backup have jobs in most states, limits, groups and a schedule, and its log
-/// adds a job with a unique key, a dead job and a finished job. The files under Rejected have formats that are not supported.
+/// adds a job with a unique key, a dead job and a finished job. The directory under Rejected has an unknown format.
 /// </summary>
 [Trait("Category", "Long")]
 public sealed class EarlierDirectoryTests : IDisposable
@@ -51,10 +51,7 @@ public sealed class EarlierDirectoryTests : IDisposable
         {
             Run.Result rejected = await Run.ToEndAsync(command);
             Assert.NotEqual(0, rejected.Code);
-            Assert.Matches(
-                "was (created by a version of this program that uses the format|written by an incompatible prerelease)",
-                rejected.Output + rejected.Error
-            );
+            Assert.Contains("that uses the format", rejected.Output + rejected.Error, StringComparison.Ordinal);
         }
 
         Assert.Equal(before, Contents(data));
@@ -68,17 +65,6 @@ public sealed class EarlierDirectoryTests : IDisposable
         (await RestoreAsync(fixture, data)).Ok();
         await AssertServedAsync(fixture, data, hasLog: false);
         (await Run.ToEndAsync("check", data)).Ok();
-    }
-
-    [Theory]
-    [MemberData(nameof(Fixtures), "Earlier/Rejected", "*.rq.br")]
-    public async Task ABackupOfAnotherFormatIsRejectedAndWritesNothing(string fixture)
-    {
-        string data = Directory.CreateDirectory(_scratch.Path("data")).FullName;
-        Run.Result rejected = await RestoreAsync(fixture, data);
-        Assert.NotEqual(0, rejected.Code);
-        Assert.Contains("incompatible prerelease", rejected.Error, StringComparison.Ordinal);
-        Assert.Empty(Contents(data));
     }
 
     private static BrotliStream Open(string fixture) =>

@@ -9,7 +9,6 @@ namespace RaftQueue.Runtime;
 /// <summary>A backup that has been read in full and verified to be complete and intact.</summary>
 public sealed class BackupFile : IDisposable
 {
-    private const int LastPrereleaseFormat = 6;
     private readonly Stream _stream;
     private readonly string _name;
     private readonly byte[] _block = new byte[BackupBlock.HeaderBytes + BackupBlock.MaxBytes];
@@ -176,8 +175,6 @@ public sealed class BackupFile : IDisposable
             & reader.TryReadInt32(out shards);
         if (format > BackupWriter.Format)
             throw Unsupported();
-        if (isRead && format <= LastPrereleaseFormat)
-            throw new UnsupportedFormatException($"'{_name}'", isPrerelease: true);
         clusterId = text ?? "";
         return isRead && format == BackupWriter.Format && shards is > 0 and <= ushort.MaxValue + 1;
     }

@@ -12,6 +12,10 @@ public sealed record Handshake : IControlMessage<Handshake>
     /// <summary>The maximum size of each string field.</summary>
     public const int MaxTextBytes = 1_000;
 
+    // Every release sends true in these two fields, and releases up to 1.2.0 reject a peer that does not.
+    private const bool HasFinalHashes = true;
+    private const bool HasFinalIds = true;
+
     public required string ClusterId { get; init; }
 
     /// <summary>Gets the oldest cluster version that the sender supports.</summary>
@@ -52,12 +56,6 @@ public sealed record Handshake : IControlMessage<Handshake>
 
     public string PeerAddress { get; init; } = "";
 
-    /// <summary>Gets whether the sender hashes its state as release 1.0 does. Earlier prereleases omit the field.</summary>
-    public bool HasFinalHashes { get; init; } = true;
-
-    /// <summary>Gets whether the sender issues job ids as release 1.0 does. Earlier prereleases omit the field.</summary>
-    public bool HasFinalIds { get; init; } = true;
-
     /// <summary>Gets the random id of the sender's cluster, or 0 if the sender knows no committed one.</summary>
     public ulong FoundingId { get; init; }
 
@@ -80,7 +78,6 @@ public sealed record Handshake : IControlMessage<Handshake>
     {
         NodeId node = theirs.Node;
         return Difference("ClusterId", mine.ClusterId, theirs.ClusterId, node)
-            ?? RejectPrerelease(theirs)
             ?? Versions(mine, theirs)
             ?? Address(mine, theirs)
             ?? (AreFoundedSeparately(mine, theirs) ? $"node {node} belongs to another cluster with the same name" : null)
@@ -88,22 +85,13 @@ public sealed record Handshake : IControlMessage<Handshake>
             ?? Difference("Durability", mine.Durability, theirs.Durability, node);
     }
 
-    /// <summary>
-    /// Returns why an earlier prerelease is rejected, or null for any other peer. Such a prerelease may also report cluster
-    /// version 2, but applies it by different rules.
-    /// </summary>
-    internal static string? RejectPrerelease(Handshake theirs) =>
-        theirs is { HasFinalHashes: true, HasFinalIds: true }
-            ? null
-            : $"node {theirs.Node} runs an incompatible prerelease ({theirs.DescribeRelease()}), whose cluster cannot be "
-                + "upgraded. Keep all its nodes on that prerelease, and start a new cluster with the newer release";
+    static int IControlMessage<Handshake>.FieldCount => 17;
 
-    static int IControlMessage<Handshake>.FieldCount => 15;
+    static int IControlMessage<Handshake>.OptionalFieldCount => 2;
 
-    static int IControlMessage<Handshake>.OptionalFieldCount => 4;
-
-    static Handshake IControlMessage<Handshake>.ReadFields(ref MessagePackReader reader) =>
-        new()
+    static Handshake IControlMessage<Handshake>.ReadFields(ref MessagePackReader reader)
+    {
+        var handshake = new Handshake
         {
             ClusterId = reader.ReadText(),
             MinClusterVersion = reader.ReadByte(),
@@ -120,9 +108,11 @@ public sealed record Handshake : IControlMessage<Handshake>
             HttpAddress = reader.ReadText(),
             PeerAddress = reader.ReadText(),
             Process = reader.ReadUInt64(),
-            HasFinalHashes = false,
-            HasFinalIds = false,
         };
+        reader.Skip(); // HasFinalHashes
+        reader.Skip(); // HasFinalIds
+        return handshake;
+    }
 
     static Handshake IControlMessage<Handshake>.ReadOptionalField(
         Handshake message,
@@ -131,9 +121,7 @@ public sealed record Handshake : IControlMessage<Handshake>
     ) =>
         position switch
         {
-            0 => message with { HasFinalHashes = reader.ReadBoolean() },
-            1 => message with { HasFinalIds = reader.ReadBoolean() },
-            2 => message with { FoundingId = reader.ReadUInt64() },
+            0 => message with { FoundingId = reader.ReadUInt64() },
             _ => message with { ListsTarget = reader.ReadBoolean() },
         };
 

@@ -12,18 +12,12 @@ internal sealed record HelloMessage(ConnectionPurpose Purpose, bool ReplacesExis
     : IControlMessage<HelloMessage>
 {
     /// <summary>Gets whether the dialer expects an <see cref="MtuProbe"/> before the reply.</summary>
-    /// <remarks>The field is optional, so that a prerelease, which omits it, can be rejected with a reason.</remarks>
     public bool WantsMtuProbe { get; init; }
 
-    public static int FieldCount => 3;
-
-    public static int OptionalFieldCount => 1;
+    public static int FieldCount => 4;
 
     public static HelloMessage ReadFields(ref MessagePackReader reader) =>
-        new((ConnectionPurpose)reader.ReadByte(), reader.ReadBoolean(), reader.ReadMessage<Handshake>());
-
-    public static HelloMessage ReadOptionalField(HelloMessage message, int position, ref MessagePackReader reader) =>
-        message with
+        new((ConnectionPurpose)reader.ReadByte(), reader.ReadBoolean(), reader.ReadMessage<Handshake>())
         {
             WantsMtuProbe = reader.ReadBoolean(),
         };

@@ -214,11 +214,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         handler.Rejected(theirs.Node, difference);
         if (Handshake.AreFoundedSeparately(mine, theirs))
             handler.OtherClusterFound(theirs);
-        // A prerelease would find our handshake compatible.
-        if (Handshake.RejectPrerelease(theirs) is { } reason)
-            await connection.SendGoodbyeAsync(new GoodbyeMessage(GoodbyeMessage.Cause.Rejected, reason), limit);
-        else
-            await connection.WriteAsync(FrameKind.HelloReply, mine, limit);
+        await connection.WriteAsync(FrameKind.HelloReply, mine, limit);
         return false;
     }
 

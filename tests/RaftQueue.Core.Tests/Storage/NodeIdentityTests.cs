@@ -155,17 +155,6 @@ public sealed class NodeIdentityTests
     }
 
     [Fact]
-    public void TheDirectoryOfAPrereleaseIsRejectedUnchanged()
-    {
-        FakeDisk disk = DiskWithFormat("directory-10");
-        byte[] before = disk.ReadAll("/node/identity");
-        string message = Assert.Throws<UnsupportedFormatException>(() => Open(disk, 2)).Message;
-        Assert.Contains("incompatible prerelease", message, StringComparison.Ordinal);
-        Assert.Equal([message], StorageCheck.Check(disk, "/node", _ => { }).Problems);
-        Assert.Equal(before, disk.ReadAll("/node/identity"));
-    }
-
-    [Fact]
     public void ReopeningADirectoryNeedsNoFreeSpace()
     {
         var disk = new FakeDisk();

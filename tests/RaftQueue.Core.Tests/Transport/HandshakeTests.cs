@@ -37,29 +37,6 @@ public sealed class HandshakeTests
         Assert.False(first.Send(second, [1]));
     }
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    public async Task APrereleaseIsRejectedAndReceivesTheReason(byte minVersion)
-    {
-        await using var current = new TestNode(1);
-        await using var old = new TestNode(2, mine =>
-            mine with
-            {
-                MinClusterVersion = minVersion,
-                HasFinalHashes = minVersion > 1,
-                HasFinalIds = false,
-            }
-        );
-        current.Start();
-        old.Start(current);
-        foreach (TestNode node in new[] { current, old })
-        {
-            await node.Handler.UntilAsync("refused");
-            Assert.Contains("node 2 runs an incompatible prerelease", node.Handler.Events[0].Text, StringComparison.Ordinal);
-        }
-    }
-
     [Fact]
     public async Task AnAddressOfTheWrongNodeIsReportedOnBothSides()
     {

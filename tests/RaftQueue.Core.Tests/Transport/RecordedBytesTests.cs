@@ -45,23 +45,11 @@ public sealed class RecordedBytesTests
         Assert.Equal(s_handshake with { FoundingId = 0, ListsTarget = false }, earlier);
     }
 
-    [Theory]
-    [InlineData("9f", 2)]
-    [InlineData("dc0010", 1)]
-    public void TheHandshakeOfAnEarlierPrereleaseIsRejected(string header, int missingFields)
-    {
-        byte[] bytes = Convert.FromHexString(header + s_fieldsHex[..^(2 * missingFields)]);
-        Assert.True(ControlMessageCodec.TryDecode(bytes, out Handshake? earlier));
-        Assert.Contains("incompatible prerelease", Handshake.Compare(s_handshake, earlier), StringComparison.Ordinal);
-    }
-
     [Fact]
     public void HelloKeepsItsBytes()
     {
         var hello = new HelloMessage(ConnectionPurpose.Transfer, ReplacesExisting: true, s_handshake);
         AssertBytes("9401c3" + s_handshakeHex + "c3", hello with { WantsMtuProbe = true });
-        Assert.True(ControlMessageCodec.TryDecode(Convert.FromHexString("9301c3" + s_handshakeHex), out HelloMessage? earlier));
-        Assert.Equal(hello, earlier);
     }
 
     [Fact]

@@ -310,11 +310,10 @@ public sealed class BackupTests
             Assert.StartsWith("'x' was written by a newer release", tooNew.Message, StringComparison.Ordinal);
         }
 
-        byte[] prerelease = Rewritten(backup, (kind, payload) =>
+        byte[] older = Rewritten(backup, (kind, payload) =>
             (kind, kind == BackupBlock.Kinds.Head ? [payload[0], 5, .. payload[2..]] : payload)
         );
-        Exception rejection = Assert.Throws<UnsupportedFormatException>(() => new BackupFile(new MemoryStream(prerelease), "x"));
-        Assert.StartsWith("'x' was written by an incompatible prerelease", rejection.Message, StringComparison.Ordinal);
+        Assert.Contains("'x' is not a backup that this version", RejectionMessage(older), StringComparison.Ordinal);
 
         backup[^(BackupBlock.HeaderBytes - 4)] = 99; // the kind of the last part, without a matching checksum
         Assert.Contains("'x' is corrupt", RejectionMessage(backup), StringComparison.Ordinal);

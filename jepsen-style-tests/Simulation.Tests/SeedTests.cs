@@ -54,7 +54,15 @@ public sealed class SeedTests(ITestOutputHelper output)
             "lease requests with prefetch",
         ];
         Assert.All(longJobs, what => Assert.True(totals.Tally.Accepted.GetValueOrDefault(what) > 0, what));
-        string[] events = ["mixed runs", "rollbacks", "version stops", "requests completed", "requests rejected as unsupported"];
+        string[] events =
+        [
+            "mixed runs",
+            "rollbacks",
+            "version stops",
+            "automatic upgrades",
+            "requests completed",
+            "requests rejected as unsupported",
+        ];
         Assert.All(events, what => Assert.True(totals.Tally.Upgrades.GetValueOrDefault(what) > 0, what));
         AssertWorkersFinishAndPrefetch(totals.Tally);
     }

@@ -19,7 +19,7 @@ internal static class CommandLine
             return MutantBuild.Run(mutants, options.Plain, options.Workers);
         MutantBuild.Check(options.MutantName);
         if (options.SaveLogs is { } directory)
-            return PreviousVersionLogs.Save(directory, options.Fixed!.Value, options.Workers);
+            return PreviousVersionLogs.Save(directory, (byte)options.LogVersion!.Value, options.Fixed!.Value, options.Workers);
         if (options.Shrink is { } shrink)
         {
             RunCase failing = ulong.TryParse(shrink, NumberStyles.None, CultureInfo.InvariantCulture, out ulong failingSeed)

@@ -29,7 +29,8 @@ internal sealed class RunnerOptions(ParseResult result)
                                       report how many ordinary seeds it takes to catch each mutant
         options:
           --workers N                 number of threads, each with its own cluster (default: number of cores)
-          --save-logs DIRECTORY       with only --fixed: run at the previous cluster version, and save the logs for a replay
+          --save-logs DIRECTORY --log-version N
+                                      with only --fixed: run at cluster version N, and save the logs for a replay
           --mutant MUTANT             activate a mutant for --seed, --schedule or --shrink (mutant build only)
         exit code: 0 all passed, 1 something failed, 2 usage error
         """;
@@ -80,6 +81,9 @@ internal sealed class RunnerOptions(ParseResult result)
 
     public string? SaveLogs { get; } = result.GetValue<string>("--save-logs");
 
+    /// <summary>The cluster version of the logs for <see cref="SaveLogs"/>.</summary>
+    public ulong? LogVersion { get; } = Integer(result.GetValue<string>("--log-version"));
+
     public bool Plain { get; } = result.GetValue<bool>("--plain");
 
     public string? MutantName { get; } = result.GetValue<string>("--mutant");
@@ -109,6 +113,11 @@ internal sealed class RunnerOptions(ParseResult result)
                 "--workers",
                 text => Integer(text) is > 0 and <= MaxWorkers,
                 $" must be an integer from 1 to {MaxWorkers}, not"
+            ),
+            Checked(
+                "--log-version",
+                text => Integer(text) is >= Releases.BeforeAutomatic and <= Releases.New,
+                $" must be a cluster version from {Releases.BeforeAutomatic} to {Releases.New}, not"
             ),
             Checked("--corpus", File.Exists, NoFile),
             Checked("--schedule", File.Exists, NoFile),
@@ -171,6 +180,8 @@ internal sealed class RunnerOptions(ParseResult result)
         bool isOnlyFixed = Fixed is not null && Minutes is null && Corpus is null && (Seeds ?? generated) is null;
         if (SaveLogs is not null && !isOnlyFixed)
             return "--save-logs requires --fixed as the only mode";
+        if ((SaveLogs is null) != (LogVersion is null))
+            return "--save-logs and --log-version require each other";
         if (Plain && MutantNames is null)
             return "--plain requires --mutants";
         return MutantName is not null && (many || MutantNames is not null)

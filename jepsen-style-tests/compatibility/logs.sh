@@ -2,10 +2,12 @@
 # Simulates clusters at the previous release's cluster version, and replays their logs through the job stores of both releases. A
 # different hash after any entry is a change of behavior without a gate. A mutant shows that the logs reveal a rare one.
 #
-# Usage: logs.sh [SEEDS], by default 40. Needs the repository's history. Ends with "N passed, N failed".
+# Usage: logs.sh [SEEDS [VERSION]], by default 40 seeds and that release's newest version. Needs the repository's history.
+# Ends with "N passed, N failed".
 cd "$(dirname "$0")/../.." || exit 1
 . tests/scripts/suite.sh
 seeds="${1:-40}"
+version="${2:-}"
 replay=jepsen-style-tests/compatibility/Replay
 log="$scratch/build.log"
 
@@ -31,12 +33,10 @@ reveals() { # reveals MUTANT
 
 newest_version() { sed -n 's/.* byte Newest = \([0-9]*\);/\1/p' "$1/src/RaftQueue.Primitives/ClusterVersions.cs"; }
 
-on_failure() { echo "        replay: $0 $seeds. See \"Changing what is stored\" in docs/internals/development.md."; }
+on_failure() { echo "        replay: $0 $seeds $version. See \"Changing what is stored\" in docs/internals/development.md."; }
 
 previous="$(tests/scripts/previous-release.sh)" || abort "the previous release is available"
-# The logs have the version before the newest, so they would not test the newest rules of any other previous release.
-[ "$(newest_version "$previous")" -eq $(($(newest_version .) - 1)) ] ||
-  abort "the previous release's newest cluster version is the one before this tree's"
+[ -n "$version" ] || version="$(newest_version "$previous")"
 mkdir -p "$previous/$replay" && cp -p "$replay"/*.cs{,proj} "$previous/$replay"
 {
   dotnet build "$previous/$replay" -c Release -v q -nologo -p:RestoreLockedMode=false &&
@@ -44,10 +44,11 @@ mkdir -p "$previous/$replay" && cp -p "$replay"/*.cs{,proj} "$previous/$replay"
     jepsen-style-tests/mutants/build.sh "$replay"
 } >"$log" 2>&1 || abort "the programs build" "$log"
 
-dotnet jepsen-style-tests/Simulation/bin/Release/net10.0/RaftQueue.Simulation.dll --fixed "$seeds" --save-logs "$scratch/logs" ||
-  abort "the logs are simulated"
-RAFTQUEUE_SAVE_LOGS="$scratch/logs" dotnet test tests/RaftQueue.Jobs.Tests -c Release ${RAFTQUEUE_BUILT:+--no-build} \
-  --filter PermitLoanTests >"$log" 2>&1 && ls "$scratch"/logs/loans-* >>"$log" || abort "the directed tests save logs" "$log"
+dotnet jepsen-style-tests/Simulation/bin/Release/net10.0/RaftQueue.Simulation.dll --fixed "$seeds" --save-logs "$scratch/logs" \
+  --log-version "$version" || abort "the logs are simulated"
+RAFTQUEUE_SAVE_LOGS="$scratch/logs" RAFTQUEUE_LOG_VERSION="$version" \
+  dotnet test tests/RaftQueue.Jobs.Tests -c Release ${RAFTQUEUE_BUILT:+--no-build} --filter PermitLoanTests >"$log" 2>&1 &&
+  ls "$scratch"/logs/loans-* >>"$log" || abort "the directed tests save logs" "$log"
 hash_logs previous "$previous" Release || abort "the previous release applies every log"
 check "both releases have the same hashes after each of $(wc -l <"$scratch/previous") entries" agrees
 check "an ungated LateAckFinishesOtherWork changes a hash" reveals LateAckFinishesOtherWork

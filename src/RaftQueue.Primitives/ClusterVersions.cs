@@ -19,7 +19,7 @@ public static class ClusterVersions
     public const byte Automatic = 4;
 
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
-    public const byte Newest = 4;
+    public const byte Newest = 5;
 
     /// <summary>
     /// The version with which a node acts as the next release in tests of rolling upgrades. It differs from <see cref="Newest"/>

@@ -70,13 +70,13 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
     /// Restores a sample of the completed backups, each into a new cluster, and checks that the restored state is consistent
     /// (property P17) and has the backup's cluster version (P18).
     /// </summary>
-    public void CheckRestores(Workload workload, GroundTruth truth, UpgradeChecker upgrades, bool mixesReleases)
+    public void CheckRestores(Workload workload, GroundTruth truth, UpgradeChecker upgrades)
     {
         foreach (Request request in _kept)
         {
             using var restored = new RestoredCluster(request.Output.ToArray(), workload, cluster.Clock.WallUnixMs);
             byte[] versions = [.. truth.Shards.Select(shard => upgrades.VersionAt(shard.Shard, restored.Cut[shard.Shard.Value]))];
-            restored.Start(request.Name, versions, mixesReleases ? Releases.Previous : Releases.New);
+            restored.Start(request.Name, versions, cluster.PreviousRelease);
             for (int shard = 0; shard < workload.Shards; shard++)
             {
                 Require.That(
@@ -91,7 +91,7 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
                 .. truth.Shards.SelectMany(shard => shard.ExchangesThrough(restored.Cut[shard.Shard.Value])),
             ];
             RestoreChecker.Check(record with { BeforeBackup = before });
-            restored.RequireVersionThenUpgrade(request.Name, versions.Max());
+            restored.RequireVersionThenUpgrade(request.Name, Math.Max(versions.Max(), ClusterVersions.Automatic));
             if (versions.Min() < Releases.New)
                 RunTally.Count(
                     tally.Upgrades,

@@ -41,6 +41,9 @@ internal sealed class SimulatedCluster : IDisposable
 
     public List<SimulatedNode> Nodes { get; } = [];
 
+    /// <summary>The oldest release that the nodes run, to which a rollback returns.</summary>
+    public byte PreviousRelease { get; set; } = Releases.Previous;
+
     /// <summary>Called after every step of the simulation.</summary>
     public Action? AfterStep { get; set; }
 

@@ -191,7 +191,7 @@ internal static class Shapes
         seed =>
         {
             RunCase run = shape(seed);
-            return run with { Plan = run.Plan with { MixesReleases = true } };
+            return run with { Plan = run.Plan with { MixesReleases = true, PreviousRelease = Releases.Previous } };
         };
 
     /// <summary>Uses clients that barely pause between calls.</summary>

@@ -25,7 +25,11 @@ internal static class RunGenerator
     public static RunCase WithReleases(RunCase run)
     {
         var streams = new RandomStreams(run.Seed);
-        SeedPlan plan = run.Plan with { MixesReleases = Releases.AreMixedIn(streams) };
+        SeedPlan plan = run.Plan with
+        {
+            MixesReleases = Releases.AreMixedIn(streams),
+            PreviousRelease = Releases.PreviousIn(streams),
+        };
         return run with { Plan = plan, Schedule = new UpgradeFaultGenerator(plan, streams).AddTo(run.Schedule) };
     }
 

@@ -89,6 +89,9 @@ internal sealed record SeedPlan
     /// <summary>Whether every node starts on the previous release and the cluster is upgraded during the run.</summary>
     public bool MixesReleases { get; init; }
 
+    /// <summary>The release on which the nodes start if <see cref="MixesReleases"/> is set.</summary>
+    public byte PreviousRelease { get; init; } = Releases.Previous;
+
     public static SeedPlan Draw(RandomStreams streams)
     {
         SplitMix64 random = streams.Open("plan");
@@ -121,6 +124,7 @@ internal sealed record SeedPlan
             SkewedClocks = GenerateSkewedClocks(nodes, random),
             CorruptsState = streams.Open("spoiled state").NextBelow(12) == 0,
             MixesReleases = Releases.AreMixedIn(streams),
+            PreviousRelease = Releases.PreviousIn(streams),
         };
     }
 
@@ -138,7 +142,8 @@ internal sealed record SeedPlan
         + $"{MaxPendingRequests} requests, {MaxPendingBytes} bytes, {MaxLeaseWaiters} waiting leases, {MaxOpenReads} "
         + $"reads, {MaxQueuedBytes} bytes per connection, "
         + $"{(RepliesFromMemory ? "quorum-memory, " : "")}{(HealsMajorityFirst ? "a majority heals first, " : "")}"
-        + $"{(CorruptsState ? "a bit flips in a state, " : "")}{(MixesReleases ? "mixed releases, " : "")}"
+        + $"{(CorruptsState ? "a bit flips in a state, " : "")}"
+        + $"{(MixesReleases ? $"an upgrade from version {PreviousRelease}, " : "")}"
         + $"{NetworkConditions}, "
         + (SlowNodes.Count > 0 ? $"long timeouts on {string.Join(' ', SlowNodes)}, " : "")
         + $"skewed clocks {string.Join(' ', SkewedClocks)}, a fault every {FaultGapMs} ms from "

@@ -10,15 +10,19 @@ internal sealed partial class SeedRun
     private const int MaxUpgradeRequests = 50;
 
     /// <summary>
-    /// Requires that all shards reach the same cluster version without a further request, and that an upgrade then succeeds
-    /// (property P18).
+    /// Requires that all shards reach the same cluster version, and at least <see cref="ClusterVersions.Automatic"/>, without a
+    /// further request, and that an upgrade then succeeds (property P18).
     /// </summary>
     private void CompleteUpgrade()
     {
         long end = Now + (RecoveryMs * 1000);
-        while (AppliedVersions().Count > 1 && Now < end)
+        bool IsSettled() => AppliedVersions().ToArray() is [>= ClusterVersions.Automatic];
+        while (!IsSettled() && Now < end)
             _cluster.RunFor(20);
-        Require.That(AppliedVersions().Count == 1, $"P18: the shards still have different versions after {RecoveryMs} ms");
+        Require.That(
+            IsSettled(),
+            $"P18: the shards still have the versions {string.Join(' ', AppliedVersions())} after {RecoveryMs} ms"
+        );
         bool isUpgraded = AppliedVersions().Contains(Releases.New);
         if (isUpgraded && !Plan.MixesReleases)
             return;

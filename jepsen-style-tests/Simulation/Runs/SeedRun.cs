@@ -201,9 +201,11 @@ internal sealed partial class SeedRun : IDisposable
         if (truth is null)
             return;
         Findings.Try(() => _watch.Upgrades.Check(_faults.Upgrades.Requests, truth));
+        if (_watch.Upgrades.RoseAutomatically)
+            RunTally.Count(Tally.Upgrades, "automatic upgrades");
         Findings.Try(() => _tokens?.Check(truth));
         if (ended)
-            Findings.Try(() => _backups?.CheckRestores(Workload, truth, _watch.Upgrades, Plan.MixesReleases));
+            Findings.Try(() => _backups?.CheckRestores(Workload, truth, _watch.Upgrades));
     }
 
     public void Dispose() => _cluster.Dispose();
@@ -225,8 +227,8 @@ internal sealed partial class SeedRun : IDisposable
                 RunClientsDuringMajority();
         };
         _cluster.Network.Conditions = Plan.NetworkConditions;
-        foreach (SimulatedNode node in _cluster.Nodes)
-            node.InstalledRelease = Plan.MixesReleases ? Releases.Previous : Releases.New;
+        _cluster.PreviousRelease = Plan.MixesReleases ? Plan.PreviousRelease : Releases.New;
+        _cluster.Nodes.ForEach(node => node.InstalledRelease = _cluster.PreviousRelease);
         _cluster.StartAll();
         RunFaultPhase();
         if (Plan.HealsMajorityFirst)

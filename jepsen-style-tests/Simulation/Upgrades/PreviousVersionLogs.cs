@@ -3,13 +3,13 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Saves the logs that this release writes at the previous cluster version, for compatibility/logs.sh. Each seed has a run with
-/// faults, and two in which jobs compete for limits. A file holds one shard's entries.
+/// Saves the logs that this release writes at a cluster version of the previous one, for compatibility/logs.sh. Each seed has a
+/// run with faults, and two in which jobs compete for limits. A file holds one shard's entries.
 /// </summary>
 internal static class PreviousVersionLogs
 {
     /// <summary>Returns the exit code, which is 1 if a run violated a property.</summary>
-    public static int Save(string directory, ulong seeds, int workers)
+    public static int Save(string directory, byte version, ulong seeds, int workers)
     {
         Directory.CreateDirectory(directory);
         (ulong lastSeed, int exitCode) = (0, 0);
@@ -22,13 +22,13 @@ internal static class PreviousVersionLogs
         {
             for (ulong seed; (seed = Interlocked.Increment(ref lastSeed)) <= seeds; )
             {
-                using SeedRun run = CaseOf(seed).Prepare();
+                using SeedRun run = CaseOf(seed, version).Prepare();
                 run.Run();
-                Write(Path.Combine(directory, $"seed-{seed}"), run.Logs);
+                Write(Path.Combine(directory, $"seed-{seed}"), run.Logs, version);
                 foreach ((int index, WaitingCase waiting) in WaitingProperty.CasesOf(seed).Index())
                 {
-                    using var competing = new WaitingRun(waiting, Releases.Previous);
-                    Write(Path.Combine(directory, $"waiting-{seed}-{index}"), competing.RecordLogs(run.Findings));
+                    using var competing = new WaitingRun(waiting, version);
+                    Write(Path.Combine(directory, $"waiting-{seed}-{index}"), competing.RecordLogs(run.Findings), version);
                 }
 
                 foreach (Finding finding in run.Findings.All)
@@ -41,7 +41,7 @@ internal static class PreviousVersionLogs
     }
 
     /// <summary>Every other run has many clients on few queues, because rare commands need a race for one job.</summary>
-    private static RunCase CaseOf(ulong seed)
+    private static RunCase CaseOf(ulong seed, byte version)
     {
         SeedPlan plan = SeedPlan.Draw(new RandomStreams(seed)) with { MixesReleases = false };
         RunCase run =
@@ -52,19 +52,19 @@ internal static class PreviousVersionLogs
                     Workload = new(1, 12, 2, 20, 0),
                 };
         // The schedule was drawn without upgrades, so the version rises only at the end.
-        return run with { Plan = run.Plan with { MixesReleases = true } };
+        return run with { Plan = run.Plan with { MixesReleases = true, PreviousRelease = version } };
     }
 
-    private static void Write(string prefix, IEnumerable<IReadOnlyList<ReadOnlyMemory<byte>>> logs)
+    private static void Write(string prefix, IEnumerable<IReadOnlyList<ReadOnlyMemory<byte>>> logs, byte version)
     {
         foreach ((int shard, IReadOnlyList<ReadOnlyMemory<byte>> log) in logs.Index())
         {
-            byte[] bytes = [.. log.TakeWhile(entry => !RaisesVersion(entry)).SelectMany(entry => entry.ToArray())];
+            byte[] bytes = [.. log.TakeWhile(entry => !IsAbove(version, entry)).SelectMany(entry => entry.ToArray())];
             if (bytes.Length > 0)
                 File.WriteAllBytes($"{prefix}-shard-{shard}", bytes);
         }
     }
 
-    private static bool RaisesVersion(ReadOnlyMemory<byte> entry) =>
-        EntryHeader.TryRead(entry.Span, out EntryHeader header) && header.ClusterVersion > Releases.Previous;
+    private static bool IsAbove(byte version, ReadOnlyMemory<byte> entry) =>
+        EntryHeader.TryRead(entry.Span, out EntryHeader header) && header.ClusterVersion > version;
 }

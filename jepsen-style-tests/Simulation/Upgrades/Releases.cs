@@ -3,13 +3,15 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>The two releases that a node can run, each identified by the newest cluster version that it supports.</summary>
+/// <summary>The releases that a node can run, each identified by the newest cluster version that it supports.</summary>
 internal static class Releases
 {
-    public static byte Previous => Math.Max(ClusterVersions.Oldest, (byte)(ClusterVersions.Newest - 1));
+    /// <summary>A release whose clusters rise by themselves once every node is updated.</summary>
+    public const byte BeforeAutomatic = ClusterVersions.Automatic - 1;
 
-    /// <summary>This is <see cref="ClusterVersions.TestOnly"/> as long as only one real version exists.</summary>
-    public static byte New => (byte)(Previous + 1);
+    public const byte Previous = New - 1;
+
+    public const byte New = ClusterVersions.Newest;
 
     /// <summary>The kinds of faults that occur only in runs that mix releases.</summary>
     public static IReadOnlyList<FaultKind> FaultKinds { get; } =
@@ -20,4 +22,8 @@ internal static class Releases
 
     /// <summary>Returns whether the run of a seed starts on the previous release, as one in three does.</summary>
     public static bool AreMixedIn(RandomStreams streams) => streams.Open("releases").NextBelow(3) == 0;
+
+    /// <summary>Returns the release on which the run of a seed starts if it mixes releases.</summary>
+    public static byte PreviousIn(RandomStreams streams) =>
+        streams.Open("previous release").NextBelow(2) == 0 ? BeforeAutomatic : Previous;
 }

@@ -20,13 +20,10 @@ internal sealed class UpgradeFaults(FaultContext context)
     public string? Inject(FaultEvent fault, SimulatedNode node)
     {
         if (fault.Kind != FaultKind.RequestUpgrade)
-            return Install(node, fault.Kind == FaultKind.InstallNewRelease ? Releases.New : Releases.Previous);
+            return Install(node, fault.Kind == FaultKind.InstallNewRelease ? Releases.New : context.Cluster.PreviousRelease);
         if (!node.IsRunning || node.IsPaused)
             return "the node is down or paused";
         Request(node);
-        // The new version's command races with the upgrade. If it entered a log too early, every node would stop (P18).
-        if (Releases.Of(node.Node!) == ClusterVersions.TestOnly)
-            _ = node.Node!.SubmitAsync(node.Node.Shards[^1], Jobs.CommandType.TestOnly, []).AsTask();
         OnRequest?.Invoke(fault);
         return null;
     }

@@ -77,6 +77,7 @@ internal sealed class WaitingRun(WaitingCase waiting, byte clusterVersion = Clus
 
     private void Prepare()
     {
+        _cluster.PreviousRelease = clusterVersion;
         _cluster.Nodes.ForEach(node => node.InstalledRelease = clusterVersion);
         _cluster.StartAll();
         _cluster.RunUntil(() => _cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "the cluster starts");

@@ -42,7 +42,7 @@ public sealed class EmbeddedNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task AnOldClusterVersionRisesTo4ByItself()
+    public async Task AnOldClusterVersionRisesTo4ByItselfAndFurtherOnRequest()
     {
         await EmbeddedDirectory.CreateAsync(Data, ClusterVersions.Oldest);
         string id;
@@ -56,6 +56,10 @@ public sealed class EmbeddedNodeTests : IDisposable
         using IHost host = Build();
         Assert.Equal(ClusterVersions.Newest, await ClientOf(host).Administration.UpgradeClusterAsync());
         Assert.Equal(JobState.Ready, (await ClientOf(host).GetJobAsync(id))!.State);
+        string warning = Assert
+            .Single(_log.Lines, line => line.Text.Contains("UpgradeClusterAsync", StringComparison.Ordinal))
+            .Text;
+        Assert.Contains("have cluster version 4,", warning, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Globalization;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Recovery;
 using RaftQueue.Jobs.Tests.Support;
@@ -17,7 +18,9 @@ public sealed class PermitLoanTests : IDisposable
     private static readonly string? LogDirectory = Environment.GetEnvironmentVariable("RAFTQUEUE_SAVE_LOGS");
 
     private readonly LoggedCluster _cluster = new(
-        LogDirectory is null ? ClusterVersions.Newest : (byte)(ClusterVersions.Newest - 1)
+        LogDirectory is null
+            ? ClusterVersions.Newest
+            : byte.Parse(Environment.GetEnvironmentVariable("RAFTQUEUE_LOG_VERSION")!, CultureInfo.InvariantCulture)
     );
 
     public void Dispose()

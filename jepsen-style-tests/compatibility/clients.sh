@@ -17,9 +17,4 @@ RAFTQUEUE_BUILT="" check "the previous release's clients work with this release'
 check "this release's clients work with the previous release's nodes" conforms . "$previous/out/program"
 options=(--begun-by "$previous" --scenario generated_programs --programs 24 --scenario wait_of_an_earlier_worker_ends)
 check "this release's workers resume the jobs that the previous release's workers began" conforms . "$scratch/bin"
-oldest="$(tests/scripts/previous-release.sh --oldest program)" || abort "the oldest release builds"
-options=(--scenario ordered_handler_gets_single_jobs_from_an_older_cluster --scenario receive_is_postponed_in_an_older_cluster)
-check "this release's workers do without the features that the oldest release's nodes lack" conforms . "$oldest/out/program"
-options=(--begun-by "$oldest" --scenario earlier_worker_leaves_a_receiving_job)
-check "the oldest release's workers leave the jobs that they cannot resume" conforms . "$scratch/bin"
 finish

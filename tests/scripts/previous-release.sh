@@ -1,14 +1,13 @@
 #!/usr/bin/env bash
 # Extracts the newest release in tests/previous-release.txt from the repository's history, builds the requested parts, and prints
-# the directory, which is a cache. The parts are "program", the native executable in out/program; "packages", the libraries in
-# out/packages, without the server's assemblies that two of them bundle; and "embedded", the complete packages of an embedded node
-# in out/embedded. Their version is 0.0.0-COMMIT, so that NuGet's cache never mistakes them for a published release.
+# the directory, which is a cache. The parts are "program", the native executable in out/program, and "embedded", the packages of
+# an embedded node in out/embedded. Their version is 0.0.0-COMMIT, so that NuGet's cache never mistakes them for a published
+# release.
 #
-# Usage: previous-release.sh [--oldest | --version VERSION] [PART…]
+# Usage: previous-release.sh [--version VERSION] [PART…]
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 select=(head -1)
-[ "${1:-}" != --oldest ] || { select=(tail -1) && shift; }
 [ "${1:-}" != --version ] || { select=(grep "^$2 ") && shift 2; }
 read -r version commit < <(grep -v '^#' tests/previous-release.txt | "${select[@]}") ||
   { echo "tests/previous-release.txt does not list that release." >&2 && exit 1; }
@@ -22,13 +21,6 @@ sources() { # sources DIRECTORY
 }
 
 program() { tests/scripts/publish.sh "$1"; } # program DIRECTORY
-
-packages() { # packages DIRECTORY
-  local api
-  for api in src/*/PublicAPI.Shipped.txt; do
-    dotnet pack "$(dirname "$api")" -c Release -v q -nologo -o "$1" -p:TargetsForTfmSpecificBuildOutput=
-  done
-}
 
 embedded() { # embedded DIRECTORY
   local name

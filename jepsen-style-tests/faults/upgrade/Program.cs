@@ -1,9 +1,11 @@
 using RaftQueue.Primitives;
 using RaftQueue.Upgrade;
 
-if (args is not [string previous, string current, "newest" or "test-only", string directory])
+if (args is not [string previous, string current, "newest" or "test-only", string directory, .. { Length: <= 1 } founder])
 {
-    Console.Error.WriteLine("usage: PREVIOUS_PROGRAM CURRENT_PROGRAM newest|test-only DIRECTORY (see run.sh)");
+    Console.Error.WriteLine(
+        "usage: PREVIOUS_PROGRAM CURRENT_PROGRAM newest|test-only DIRECTORY [VERSION_3_PROGRAM] (see run.sh)"
+    );
     return 2;
 }
 
@@ -13,7 +15,7 @@ using (var upgrade = new RollingUpgrade(previous, current, version, directory, c
 {
     try
     {
-        await upgrade.RunAsync();
+        await upgrade.RunAsync(founder.SingleOrDefault());
     }
     catch (Exception exception)
     {

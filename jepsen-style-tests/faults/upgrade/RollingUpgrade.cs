@@ -47,48 +47,34 @@ internal sealed class RollingUpgrade : IDisposable
         ];
     }
 
-    public async Task RunAsync()
+    /// <param name="founder">A program that creates the cluster at version 3, or null if the previous release creates it.</param>
+    public async Task RunAsync(string? founder)
     {
+        if (founder is not null)
+            Found(founder);
         _cluster.Start();
         await _orders.StartAsync();
         await StepAsync("all nodes run the previous release", leader: 2);
+        if (founder is not null)
+            await ExpectVersionAsync("the cluster begins at version 3", 3);
         int initialVersion = (await Client(2).Administration.GetClusterAsync()).ClusterVersion!.Value;
         await _token.CreateAsync();
         using var earlier = new EarlierWork([.. _nodes.Select(node => node.Address)], _checks);
         await earlier.CreateAsync();
-        WaitingOrder? waiting = initialVersion >= 3 ? new(Client(2), _checks) : null;
-        await (waiting?.BeginAsync() ?? Task.CompletedTask);
+        var waiting = new WaitingOrder(Client(2), _checks);
+        await waiting.BeginAsync();
         await ExpectTestCommandAsync("the previous release lacks the new command", via: 1, "404 not_found");
 
-        Restart(1, _current);
-        await StepAsync("node 1 runs this release and follows the previous one", leader: 2);
-        await StepAsync("node 1 leads the previous release", leader: 1);
-        await ExpectRejectedUpgradeAsync(via: 1, blockedBy: [2, 3]);
-        await ExpectTestCommandAsync("node 1 rejects the new command", via: 1, "409 upgrade_required");
-
-        await LoseDataAsync(3, _previous, from: 1, "node 3 loses its data and fetches it from this release");
-        await LoseDataAsync(2, _current, from: 3, "node 2 loses its data and fetches it from the previous release");
-        await ExpectRejectedUpgradeAsync(via: 3, blockedBy: [3]);
-
-        Restart(1, _previous, signal: Signals.Kill);
-        await StepAsync("node 1 is killed and rolled back", leader: 1);
-        Restart(1, _current);
-        Restart(3, _current);
-        await StepAsync("all nodes run this release", leader: 2);
-        await ExpectVersionAsync("the cluster version has not risen by itself", initialVersion);
-        await ExpectTestCommandAsync("node 3 rejects the new command", via: 3, "409 upgrade_required");
-
-        string root = (await Client(1).EnqueueAsync("trees", 1)).Id;
-        if (initialVersion < 3)
-            await ExpectMessagesAndTreesAsync(root, "upgrade_required");
+        await UpdateNodesAsync(Math.Max(initialVersion, ClusterVersions.Automatic));
+        await ExpectMessagesAndTreesAsync("before the upgrade");
         await earlier.RenewReservationAsync();
         _checks.That("the upgrade succeeds", await Client(1).Administration.UpgradeClusterAsync() == _version);
         await earlier.FinishAsync();
-        await (waiting?.FinishAsync() ?? Task.CompletedTask);
+        await waiting.FinishAsync();
         await StepAsync("the cluster version is raised", leader: 1);
         await ExpectVersionAsync("every node has the new cluster version", _version);
         await ExpectTestCommandAsync("after the upgrade, the new command is applied", via: 2, "200");
-        await ExpectMessagesAndTreesAsync(root, expectedCode: null);
+        await ExpectMessagesAndTreesAsync("after the upgrade");
         await _token.ExpectAccessAsync("after the upgrade");
         _checks.That(
             "no node failed",
@@ -132,6 +118,44 @@ internal sealed class RollingUpgrade : IDisposable
 
     private static string Log(ClusterNode node) => File.ReadAllText(node.LogFile);
 
+    private void Found(string founder)
+    {
+        Array.ForEach(_nodes, node => node.Program = founder);
+        _cluster.Start();
+        _cluster.KillAll();
+        Array.ForEach(_nodes, node => node.Program = _previous);
+    }
+
+    /// <summary>
+    /// Updates every node, with a rollback before and after this release has led. Its leader raises the cluster to
+    /// <paramref name="version"/> by itself, because the previous release supports that version.
+    /// </summary>
+    private async Task UpdateNodesAsync(int version)
+    {
+        Restart(1, _current);
+        await StepAsync("node 1 runs this release and follows the previous one", leader: 2);
+        Restart(1, _previous);
+        int? rolledBackAt = (await Client(2).Administration.GetClusterAsync()).ClusterVersion;
+        await StepAsync($"node 1 is rolled back at version {rolledBackAt}", leader: 1);
+        Restart(1, _current);
+        await StepAsync("node 1 leads the previous release", leader: 1);
+        await ExpectVersionAsync($"the mixed cluster has version {version}", version);
+        await ExpectRejectedUpgradeAsync(via: 1, blockedBy: [2, 3]);
+        await ExpectTestCommandAsync("node 1 rejects the new command", via: 1, "409 upgrade_required");
+
+        await LoseDataAsync(3, _previous, from: 1, "node 3 loses its data and fetches it from this release");
+        await LoseDataAsync(2, _current, from: 3, "node 2 loses its data and fetches it from the previous release");
+        await ExpectRejectedUpgradeAsync(via: 3, blockedBy: [3]);
+
+        Restart(1, _previous, signal: Signals.Kill);
+        await StepAsync($"node 1 is killed and rolled back at version {version}", leader: 1);
+        Restart(1, _current);
+        Restart(3, _current);
+        await StepAsync("all nodes run this release", leader: 2);
+        await ExpectVersionAsync($"the cluster version has not risen above {version} by itself", version);
+        await ExpectTestCommandAsync("node 3 rejects the new command", via: 3, "409 upgrade_required");
+    }
+
     private void ExpectOneCluster()
     {
         string?[] ids =
@@ -149,28 +173,15 @@ internal sealed class RollingUpgrade : IDisposable
 
     private RaftQueueClient Client(int id) => _clients[id - 1];
 
-    private async Task ExpectMessagesAndTreesAsync(string id, string? expectedCode)
+    private async Task ExpectMessagesAndTreesAsync(string when)
     {
-        await ExpectAsync("a message", Client(2).SendAsync(id, "paid", 1));
-        await ExpectAsync(
-            "a tree's cancellation",
-            Client(2).Administration.ChangeJobsAsync(new() { Tree = id }, BulkAction.Cancel)
+        string id = (await Client(1).EnqueueAsync("trees", 1)).Id;
+        await Client(2).SendAsync(id, "paid", 1);
+        await Client(2).Administration.ChangeJobsAsync(new() { Tree = id }, BulkAction.Cancel);
+        _checks.That(
+            $"{when}, a job accepts a message and is cancelled as a tree",
+            await Wait.UntilAsync(async () => await Client(1).GetJobAsync(id) is { State: JobState.Cancelled })
         );
-
-        async Task ExpectAsync(string subject, Task call)
-        {
-            string? code = null;
-            try
-            {
-                await call;
-            }
-            catch (RaftQueueException exception)
-            {
-                code = exception.Code;
-            }
-
-            _checks.That($"{subject} returns {expectedCode ?? "a success"}", code == expectedCode);
-        }
     }
 
     private void Restart(int id, string program, bool losesData = false, int signal = Signals.Terminate)
@@ -262,12 +273,13 @@ internal sealed class RollingUpgrade : IDisposable
 
     private async Task ExpectVersionAsync(string name, int version)
     {
-        ClusterInfo[] views = await Task.WhenAll(_clients.Select(client => client.Administration.GetClusterAsync()));
-        _checks.That(
-            name,
-            views.All(view => view.ClusterVersion == version),
-            string.Join(", ", views.Select(view => view.ClusterVersion))
-        );
+        ClusterInfo[] views = [];
+        bool isReached = await Wait.UntilAsync(async () =>
+        {
+            views = await Task.WhenAll(_clients.Select(client => client.Administration.GetClusterAsync()));
+            return views.All(view => view.ClusterVersion == version);
+        });
+        _checks.That(name, isReached, string.Join(", ", views.Select(view => view.ClusterVersion)));
     }
 
     private async Task ExpectRejectedUpgradeAsync(int via, int[] blockedBy)

@@ -29,7 +29,7 @@ internal sealed class WaitingOrder(RaftQueueClient client, Checks checks)
             code = exception.Code;
         }
 
-        checks.That("an edit no longer deletes its message", code == "wrong_state", $"{code}");
+        checks.That("an edit does not delete its message", code == "wrong_state", $"{code}");
         await client.SendAsync(_id, "paid", 7);
         JobInfo? job = await WorkAsync();
         checks.That("the order finishes with both messages", job is { State: JobState.Succeeded, Result.Text: "10" }, $"{job}");

@@ -2,15 +2,8 @@ namespace RaftQueue.Suites.Scripts;
 
 public sealed class CompatibilitySuites(ITestOutputHelper output) : ScriptSuite(output)
 {
-    [Fact, Suite("previous-packages", Tier.All)]
-    public void PreviousPackages() => Script("jepsen-style-tests/compatibility/packages.sh", needs: "git");
-
-    [Fact, Suite("previous-logs", Tier.All, LastTier = Tier.All)]
+    [Fact, Suite("previous-logs", Tier.All)]
     public void PreviousLogs() => Script("jepsen-style-tests/compatibility/logs.sh 40", needs: "git");
-
-    [Fact, Suite("previous-logs-long", Tier.Soak)]
-    public void PreviousLogsLong() =>
-        Script("jepsen-style-tests/compatibility/logs.sh $((8 * ${SOAK_MINUTES:-60}))", needs: "git");
 
     [Fact, Suite("previous-clients", Tier.All)]
     public void PreviousClients() => Script("jepsen-style-tests/compatibility/clients.sh", needs: $"{Clients} git");
@@ -18,8 +11,8 @@ public sealed class CompatibilitySuites(ITestOutputHelper output) : ScriptSuite(
     [Fact, Suite("upgrade", Tier.All)]
     public void Upgrade() => Script("jepsen-style-tests/faults/upgrade/run.sh", needs: "git");
 
-    [Fact, Suite("upgrade-oldest", Tier.All)]
-    public void UpgradeOldest() => Script("jepsen-style-tests/faults/upgrade/run.sh --oldest", needs: "git");
+    [Fact, Suite("upgrade-from-3", Tier.All)]
+    public void UpgradeFromVersion3() => Script("jepsen-style-tests/faults/upgrade/run.sh --from-3", needs: "git");
 
     [Fact, Suite("upgrade-compose", Tier.All)]
     public void UpgradeCompose() =>

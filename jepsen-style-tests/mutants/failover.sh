@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Checks that the failover suite detects bugs with generated workloads: in a node, in a worker, and in release 1.1.0, whose .NET
-# worker acked ordered batches backwards. Ends with "N passed, N failed".
+# Checks that the failover suite detects bugs with generated workloads: one in a node, and two in the .NET worker. Ends with
+# "N passed, N failed".
 cd "$(dirname "$0")/../.." || exit 1
 . tests/scripts/suite.sh
 suite=jepsen-style-tests/faults/failover
@@ -25,10 +25,11 @@ schedule="after 1s kill followers for 1.5s$(printf '; after 4s kill followers fo
 RAFTQUEUE_MUTANT=CutOffLeaderCommits check "a node that confirms before it replicates is detected" \
   detects "A write is confirmed only when a majority" --shrink 0 --schedule "$schedule" \
   --program out/mutants/src/RaftQueue/bin/Mutants/net10.0/raftqueue
+worker=(--application "'$PWD/out/mutants/$application/bin/Mutants/net10.0/RaftQueue.Failover.Application'")
 RAFTQUEUE_WORKER_MUTANT=AckBeforeHandlerEnds check "a worker that acks before its handler ends is detected" \
-  detects "A job succeeds only when its handler has finished" --shrink 0 --seconds 10 \
-  --application "'$PWD/out/mutants/$application/bin/Mutants/net10.0/RaftQueue.Failover.Application'"
-check "the backward acks of 1.1.0 are detected" detects "The follow-up jobs of an ordered batch" --release 1.1.0 --seconds 20
+  detects "A job succeeds only when its handler has finished" --shrink 0 --seconds 10 "${worker[@]}"
+RAFTQUEUE_WORKER_MUTANT=AckBatchBackwards check "the backward acks of an ordered batch are detected" \
+  detects "The follow-up jobs of an ordered batch" --seconds 20 "${worker[@]}"
 check "they are shrunk to one group and at most one fault" is_shrunk
 check "shrinking keeps the nodes' data of the first run only" keeps_only_the_first_data
 finish

@@ -2,16 +2,16 @@
 # Compares the working tree with an earlier commit: startup, memory, throughput when cold and when warm, and the .NET client.
 # The two builds take turns in every round, because the speed of a machine drifts. Prints each round, then a table of medians.
 #
-# Usage: compare-commit.sh [COMMIT [ROUNDS [steps]]], by default dc2a6432 (the last commit that shipped with a JIT compiler) and 3
-# rounds. With `steps`, it measures steps instead, which needs python3-aiohttp and a COMMIT from 1.0.0 on.
+# Usage: compare-commit.sh COMMIT [ROUNDS [steps]], with a COMMIT from 1.0.0 on, and by default 3 rounds. With `steps`, it
+# measures steps instead, which needs python3-aiohttp.
 # The working tree's `raftqueue bench` generates the load for both builds. RAFTQUEUE_EARLIER names a directory with a build of
 # COMMIT, which saves building it. Takes about 10 minutes after the builds, and uses ports 26100 to 27300 on 127.0.0.1.
 cd "$(dirname "$0")/../.." || exit 1
 . tests/scripts/suite.sh
-commit="${1:-dc2a6432}"
+commit="${1:?usage: compare-commit.sh COMMIT [ROUNDS [steps]]}"
 rounds="${2:-3}"
 subject="${3:-}"
-warm_up_seconds=40 # the JIT compiler needs this long on two cores
+warm_up_seconds=40 # an ordinary build needs this long for its JIT compiler on two cores
 declare -A port=([earlier]=26100 [current]=26200) cluster=()
 [[ $subject =~ ^(steps)?$ ]] || abort "the third argument is 'steps'"
 

@@ -2,12 +2,12 @@
 # Compares the working tree with an earlier commit, first without groups and then on queues with 100,000 active groups. The two
 # builds take turns in every round, because the speed of a machine drifts. Prints each round, then a table of medians.
 #
-# Usage: groups.sh [COMMIT [ROUNDS]], by default fc806b9d (before groups took turns job by job) and 5 rounds. RAFTQUEUE_EARLIER
+# Usage: groups.sh COMMIT [ROUNDS], with a COMMIT from 1.0.0 on, and by default 5 rounds. RAFTQUEUE_EARLIER
 # and RAFTQUEUE_PUBLISHED name directories with builds of COMMIT and of the working tree, which saves building them. Takes about 3
 # minutes after the builds, and uses ports 26500 to 27512 on 127.0.0.1.
 cd "$(dirname "$0")/../.." || exit 1
 . tests/scripts/suite.sh
-commit="${1:-fc806b9d}"
+commit="${1:?usage: groups.sh COMMIT [ROUNDS]}"
 rounds="${2:-5}"
 groups=100000
 declare -A port=([earlier]=26500 [current]=26510) cluster=()

@@ -9,9 +9,6 @@ SETUPS = PLAIN, TLS, SECURE = "plain", "tls", "secure"
 BOTH = (ALWAYS, EVERYSEC)
 DURABLE = (ALWAYS, RABBITMQ)
 
-# In this commit, a lease always took a log entry of its own. A required gain applies only to a comparison with it.
-BASELINE_COMMIT = "9bea212e"
-
 
 @dataclass(frozen=True)
 class Load:
@@ -74,7 +71,7 @@ class Row:
     peer_target: float | None = None
     in_every_round: bool = False  # Applies peer_target to each round instead of the medians.
     baseline_target: float | None = None
-    baseline_commit: str = BASELINE_COMMIT
+    baseline_commit: str | None = None  # The only commit to which baseline_target applies.
     is_checked: bool = True
 
     def targets(self, earlier_commit, setup):
@@ -96,14 +93,14 @@ ROWS = [
     Row(Load(TYPESCRIPT, "drain", 1, has_timeout=True), BOTH, peer_target=8),
     Row(Load(TYPESCRIPT, "drain", 10, groups=1000), peer_target=2),
     Row(Load(TYPESCRIPT, "drain", 10, limit=10, is_cloud=True), peer_target=1.3),
-    Row(Load(TYPESCRIPT, "drain", 10, limit=1), baseline_target=1.5),
-    Row(Load(TYPESCRIPT, "drain", 10, groups=1), baseline_target=1.5),
+    Row(Load(TYPESCRIPT, "drain", 10, limit=1)),
+    Row(Load(TYPESCRIPT, "drain", 10, groups=1)),
     *(Row(Load(TYPESCRIPT, "drain", size, groups=1, batch=size), peer_target=1.5) for size in (10, 100)),
     Row(replace(SHARED_DATABASE, groups=200), peers=(), baseline_target=4, baseline_commit="e3e8219e"),
     Row(replace(SHARED_DATABASE, groups=1), peers=()),
     Row(Load(TYPESCRIPT, "enqueue"), BOTH),
     Row(Load(TYPESCRIPT, "latency", 10), BOTH),
-    Row(Load(TYPESCRIPT, "latency", 10, is_cloud=True), baseline_target=0.8),
+    Row(Load(TYPESCRIPT, "latency", 10, is_cloud=True)),
     Row(Load(THREADS, "drain", 10), BOTH, peer_target=6, in_every_round=True),
     Row(Load(THREADS, "drain", 1), BOTH, peer_target=5, in_every_round=True),
     Row(Load(THREADS, "drain", 10, has_timeout=True), BOTH),

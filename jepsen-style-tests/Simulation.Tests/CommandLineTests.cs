@@ -54,7 +54,7 @@ public sealed class CommandLineTests : IDisposable
 
     [Theory]
     [InlineData(0, 1, 1)]
-    [InlineData(8, 1, 1)]
+    [InlineData(SimulatedNetwork.MaxNodes, 1, 1)]
     [InlineData(3, 0, 0)]
     [InlineData(3, 1, 3)]
     public void AnImpossibleRunIsRejected(int nodes, int shards, int shardsOfLoad)

@@ -7,7 +7,7 @@ namespace RaftQueue.Jobs;
 /// </summary>
 internal static class ReservationReplay
 {
-    /// <summary>The value of <see cref="LimitWaitLists.LostLimits"/> once a job with fewer limits overtook in version 3.</summary>
+    /// <summary>The <see cref="LimitWaitLists.LostLimits"/> after a job with fewer limits overtook in version 3.</summary>
     private const int AllLimits = int.MaxValue;
 
     /// <summary>In version 2, a reservation holds against every priority, and its job is leased first.</summary>

@@ -7,9 +7,10 @@ using System.Text.Json;
 namespace RaftQueue.Cli.Tests;
 
 /// <summary>
-/// Tests the data directories and backups of earlier versions, which <c>tests/scripts/save-fixtures.sh</c> saves. Each comes from
-/// a single node that was killed. Its checkpoint and backup have jobs in most states, limits, groups and a schedule, and its log
-/// adds a job with a unique key, a dead job and a finished job. The directory under Rejected has an unknown format.
+/// Tests the commands on small data directories and backups of earlier versions; tests/releases has those with every feature.
+/// Each comes from a single node that was killed. Its checkpoint and backup have jobs in most states, limits, groups and a
+/// schedule, and its log adds a job with a unique key, a dead job and a finished job. The directory under Rejected has an unknown
+/// format.
 /// </summary>
 [Trait("Category", "Long")]
 public sealed class EarlierDirectoryTests : IDisposable

@@ -11,7 +11,7 @@ using RaftQueue.Storage;
 namespace RaftQueue.Server.Tests.Releases;
 
 /// <summary>
-/// Three nodes of today's code on the saved data of a release. Their wall clock, which is the cluster time, stands still at the
+/// Three nodes of today's code on the saved data of a release. Their wall clock, which is the cluster time, is frozen at the
 /// moment of the kill until a test advances it.
 /// </summary>
 internal sealed class OpenedRelease : IClock, IAsyncDisposable

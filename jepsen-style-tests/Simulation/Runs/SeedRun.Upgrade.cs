@@ -60,17 +60,6 @@ internal sealed partial class SeedRun
         RunTally.Count(Tally.Upgrades, "rollbacks", _watch.Upgrades.Rollbacks);
         RunTally.Count(Tally.Upgrades, "version stops", _watch.Upgrades.VersionStops);
         foreach (UpgradeRequest request in _faults.Upgrades.Requests)
-        {
-            string outcome = request.Outcome switch
-            {
-                { Result: ClusterChangeResult.Done } done => done.Version == Releases.New
-                    ? "completed"
-                    : "for the previous version",
-                { Result: ClusterChangeResult.Unsupported } => "rejected as unsupported",
-                { Result: ClusterChangeResult.NoLeader } => "rejected without a leader",
-                _ => "with an unknown outcome",
-            };
-            RunTally.Count(Tally.Upgrades, $"requests {outcome}");
-        }
+            RunTally.Count(Tally.Upgrades, $"requests {request.Summary}");
     }
 }

@@ -29,6 +29,16 @@ internal sealed class UpgradeRequest
         Outcome is not { } outcome
         || (outcome.Version == Releases.New && outcome.Result is ClusterChangeResult.Done or ClusterChangeResult.InProgress);
 
+    /// <summary>The kind of outcome, for the tally.</summary>
+    public string Summary =>
+        Outcome switch
+        {
+            { Result: ClusterChangeResult.Done } done => done.Version == Releases.New ? "completed" : "for the previous version",
+            { Result: ClusterChangeResult.Unsupported } => "rejected as unsupported",
+            { Result: ClusterChangeResult.NoLeader } => "rejected without a leader",
+            _ => "with an unknown outcome",
+        };
+
     private async Task<(ClusterUpgrade, byte)> RunAsync(SimulatedCluster cluster, Node process)
     {
         ClusterUpgrade outcome = await ClusterUpgrade.RunAsync(process).ConfigureAwait(false);

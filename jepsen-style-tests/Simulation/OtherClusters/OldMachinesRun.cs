@@ -79,7 +79,15 @@ internal sealed class OldMachinesRun(ulong seed, OldMachinesCase kind) : IDispos
         old.Nodes.ForEach(node => old.Network.Isolate(node.Id));
         Run(15_000);
         RequireWarnings();
-        old.Nodes.ForEach(node => RequireNoConfirmation(old, node));
+        foreach (SimulatedNode node in old.Nodes)
+        {
+            // An old machine does not dial its own id, and needs a majority of witnesses to know that it is stray.
+            if (2 * _healthy.Count(witness => witness.Id != node.Id) > nodes)
+                RequireNoConfirmation(old, node);
+            else
+                Require.That(old.Enqueue(node, "mail", "2").Kind == OutcomeKind.NotApplied, $"P24: node {node.Id} accepts a job");
+        }
+
         old.Nodes.ForEach(node => old.Crash(node, CrashMode.ProcessDeath));
         Run(_random.NextBelow(5_000));
         RequireService();

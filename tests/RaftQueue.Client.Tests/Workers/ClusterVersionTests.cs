@@ -36,6 +36,24 @@ public sealed class ClusterVersionTests
         Assert.Single(queue.Calls("ack"));
     }
 
+    /// <summary>A node rejects a request with more types.</summary>
+    [Fact]
+    public async Task TheCheckNamesAtMostAHundredOrderedTypes()
+    {
+        var counts = new ConcurrentQueue<int>();
+        var queue = new FakeQueue("1")
+        {
+            Before = request =>
+            {
+                if (Has(request, "orderedBatchTypes"))
+                    counts.Enqueue(JsonElement.Parse(request.Body).GetProperty("orderedBatchTypes").GetArrayLength());
+                return null;
+            },
+        };
+        await RunAsync(queue, Options with { OrderedBatchTypes = [.. Enumerable.Range(0, 101).Select(number => $"t{number}")] });
+        Assert.Equal([100], counts.Distinct());
+    }
+
     private static bool Has(FakeRequest request, string field) =>
         request.Path == "/v1/leases" && JsonElement.Parse(request.Body).TryGetProperty(field, out _);
 

@@ -37,6 +37,14 @@ class BatchTests(Case):
         for job_id in ids:
             await self.death(job_id)
 
+    async def test_more_ordered_types_than_a_lease_request_can_name(self):
+        worker = raftqueue.Worker(self.queue)
+        worker.handler("ordinary")(lambda job: None)
+        for number in range(101):
+            worker.batch_handler(f"type-{number:03}", max_size=1, ordered=True)(lambda jobs: ["done"])
+        self.run_worker(worker)
+        self.assertEqual("done", await self.result(await self.enqueue(1, type="type-100", group="customer")))
+
     async def test_the_last_retry_of_a_job_runs_alone(self):
         def handle(jobs):
             if any(job.payload == "bad" for job in jobs):

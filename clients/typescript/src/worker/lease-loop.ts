@@ -10,6 +10,9 @@ import type { Finish } from "./pending-outcomes.js";
 /** The limit of `maxJobs` and `prefetch` together. */
 export const MAX_JOBS = 1_000;
 
+/** The most types that a request can name. Further types are leased one job of a group at a time. */
+export const MAX_ORDERED_TYPES = 100;
+
 /** A poll on a dead connection times out early enough for its repetition to recover a default lease of 30 seconds. */
 const WAIT_MS = 10_000;
 

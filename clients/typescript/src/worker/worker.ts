@@ -14,7 +14,7 @@ import { LeaseOperations, type LeasedJob } from "./leases.js";
 import { consoleLogger } from "./logging.js";
 import { UNHANDLED } from "./outcome-action.js";
 import { PendingOutcomes } from "./pending-outcomes.js";
-import { MAX_JOBS, LeaseLoop, type Demand } from "./lease-loop.js";
+import { MAX_JOBS, MAX_ORDERED_TYPES, LeaseLoop, type Demand } from "./lease-loop.js";
 import { PostponedJobs } from "./postponed.js";
 import { Prefetch } from "./prefetch.js";
 import type { Sequence } from "./sequence.js";
@@ -157,7 +157,7 @@ export class Worker {
       maxJobs,
       prefetch: Math.min(limit, MAX_JOBS - maxJobs),
       pullAheadMs,
-      orderedBatchTypes,
+      orderedBatchTypes: orderedBatchTypes?.slice(0, MAX_ORDERED_TYPES),
       orderedBatchSize: orderedBatchTypes && Math.min(orderedBatchSize, MAX_JOBS),
       finish: this.#pendingOutcomes.take(),
     };

@@ -29,6 +29,15 @@ describe("a batch handler", { concurrency: true }, () => {
     assert.deepEqual([run.calls.map(({ length }) => length), run.calls.flat().sort()], [[20, 20, 20], run.ids]);
   });
 
+  test("can be ordered for more types than a lease request can name", async (t) => {
+    const queue = uniqueName();
+    const ordered = batchHandler(() => ["done"], { ordered: true, maxSize: 1 });
+    const handlers = Object.fromEntries(Array.from({ length: 101 }, (_, number) => [`type-${number}`, ordered]));
+    const [{ id }] = await client.enqueueMany(queue, [{ type: "type-100", group: "customer" }]);
+    startWorker(t, { queues: [queue], handlers: { ...handlers, nothing } });
+    assert.equal(await client.waitForResult(id), "done");
+  });
+
   test("gets the last retry of a job alone, so that a bad job does not make the others dead", async (t) => {
     const specs = [0, 1, 2].map((payload) => ({ payload, maxAttempts: 2 }));
     function handle(batch) {

@@ -16,6 +16,9 @@ internal sealed partial class LeaseLoop(
     /// <summary>The server's limit for the jobs, and for the outcomes, of one request.</summary>
     private const int MaxJobsPerRequest = 1000;
 
+    /// <summary>The most types that a request can name. Further types are leased one job of a group at a time.</summary>
+    private const int MaxOrderedTypes = 100;
+
     /// <summary>How long to lease without prefetching after a request has exceeded a node's <c>Limits:LeaseJobs</c>.</summary>
     private const long PrefetchPauseMs = 60_000;
 
@@ -209,7 +212,7 @@ internal sealed partial class LeaseLoop(
             // request after a failure, which checks whether the cluster has recovered, or one that omits a throttled queue.
             Wait = step.Outcomes.Count > 0 || step.IsThrottled || _backoff is not null ? TimeSpan.Zero : wait,
             Worker = options.Name,
-            OrderedBatchTypes = options.OrderedBatchTypes,
+            OrderedBatchTypes = options.OrderedBatchTypes?.Take(MaxOrderedTypes).ToArray(),
             OrderedBatchSize = options.OrderedBatchSize > MaxJobsPerRequest ? MaxJobsPerRequest : options.OrderedBatchSize,
             PullAhead = runner.MayPullAhead ? options.PullAhead : null,
             Finish =

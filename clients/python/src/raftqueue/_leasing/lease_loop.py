@@ -15,6 +15,7 @@ from .pending_outcomes import Outcome, encode_finish, settle
 from .prefetch import StallWatch
 
 _MAX_JOBS = 1000
+_MAX_ORDERED_TYPES = 100  # Further types are leased one job of a group at a time.
 # A poll on a dead connection times out early enough for its repetition to recover a default lease of 30 seconds.
 _POLL_MS = 10_000
 _SHORT_POLL_MS = 1_000
@@ -128,6 +129,7 @@ class LeaseLoop:
             ]
         if "orderedBatchSize" in fields:
             fields["orderedBatchSize"] = min(fields["orderedBatchSize"], _MAX_JOBS)
+            fields["orderedBatchTypes"] = fields["orderedBatchTypes"][:_MAX_ORDERED_TYPES]
         if not self._has_cluster_version:
             fields = _VERSION_CHECK | fields
         if not (self._has_cluster_version and self._dispatcher.may_pull_ahead):

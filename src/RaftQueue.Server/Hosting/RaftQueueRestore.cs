@@ -85,6 +85,14 @@ public static class RaftQueueRestore
                     + $"{Age(DateTimeOffset.UtcNow - taken)} ago, for node {options.NodeId} into {directory}. {next}"
             )
         );
+        if (taken > DateTimeOffset.UtcNow.AddMinutes(1))
+        {
+            Console.Error.WriteLine(
+                "raftqueue: warning: the backup's cluster time is ahead of this machine's clock, so jobs may run early. "
+                    + "Follow \"Cluster time is wrong\" in the runbooks before you start the node."
+            );
+        }
+
         ReportTokens(report, withoutTokens);
     }
 

@@ -73,15 +73,19 @@ public sealed class DenseRequestTests : IAsyncLifetime, IDisposable
     public async Task AFaktoryBatchIsRejected(string start, string item, string end, string error)
     {
         byte[] lines = Encoding.ASCII.GetBytes($"HELLO {{\"v\":2}}\r\nPUSHB {Dense(start, item, end)}\r\nEND\r\n");
-        await Task.WhenAll(Enumerable.Range(0, Clients).Select(_ => PushAsync()));
+        await Task.WhenAll(Enumerable.Range(0, Clients).Select(_ => Run.UntilAsync("the batch is admitted", TryPushAsync)));
 
-        async Task PushAsync()
+        async Task<bool> TryPushAsync()
         {
             using var client = new TcpClient();
             await client.ConnectAsync(IPAddress.Loopback, _port + 2);
             using var reader = new StreamReader(client.GetStream());
             await reader.BaseStream.WriteAsync(lines);
-            Assert.Contains(error, await reader.ReadToEndAsync().WaitAsync(Run.DefaultTimeout), StringComparison.Ordinal);
+            string response = await reader.ReadToEndAsync().WaitAsync(Run.DefaultTimeout);
+            if (response.Contains("retry later", StringComparison.Ordinal))
+                return false;
+            Assert.Contains(error, response, StringComparison.Ordinal);
+            return true;
         }
     }
 

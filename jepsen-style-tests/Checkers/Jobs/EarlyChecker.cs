@@ -90,7 +90,7 @@ public static class EarlyChecker
             where own.Grant.Fence == fence && own is { Call.OrderedBatchTypes: not null, Grant.Group: not null }
             from other in own.Call.Grants
             where other.Fence < fence && (other.Queue, other.Group) == (own.Grant.Queue, own.Grant.Group)
-            select record.CallsByJob[other.Job.Key()]
+            select record.CallsByJob[other.Job.Key()].Where(call => call.Fence >= other.Fence) // not those of an earlier run
         ).Any(calls => !calls.Any(call => call is { Kind: OperationKind.Ack, TokenAccepted: true } && precedesFailure(call)));
 
     /// <summary>

@@ -16,6 +16,8 @@ public static partial class Run
     /// <summary>Far longer than any step takes. It only keeps a broken build from hanging forever.</summary>
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(90);
 
+    private static readonly Lock StartLock = new();
+
     /// <summary>
     /// The directory of the program under test. CI points to the native executable, which is what users run.
     /// </summary>
@@ -63,7 +65,15 @@ public static partial class Run
             start.ArgumentList.Add(argument);
         foreach ((string name, string value) in environment ?? new Dictionary<string, string>())
             start.Environment[name] = value;
-        return Process.Start(start)!;
+        lock (StartLock)
+            return Process.Start(start)!;
+    }
+
+    /// <summary>A child keeps this process's sockets open, and so their ports, until it has started.</summary>
+    public static void WhileNoProcessStarts(Action action)
+    {
+        lock (StartLock)
+            action();
     }
 
     /// <summary>Runs a bash script with <c>raftqueue</c> on its PATH.</summary>

@@ -91,7 +91,8 @@ internal sealed class MockKafka : IDisposable
     public unsafe void SetAvailable(int broker, bool isAvailable)
     {
         var set = (delegate* unmanaged<nint, int, ErrorCode>)Export($"rd_kafka_mock_broker_set_{(isAvailable ? "up" : "down")}");
-        Assert.Equal(ErrorCode.NoError, set(Cluster(), broker));
+        // A broker that goes down closes its listener and binds the port again, and aborts the process if that fails.
+        Run.WhileNoProcessStarts(() => Assert.Equal(ErrorCode.NoError, set(Cluster(), broker)));
     }
 
     public unsafe void CreateTopic(string topic, int partitions)

@@ -80,11 +80,13 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>The queue name of each succeeded job that was removed early. The arrays must not be modified.</summary>
     public List<byte[]> RemovedHistory { get; } = [];
 
+    /// <summary>The queue name of each job that was kept indefinitely, and removed to make room.</summary>
+    public List<byte[]> RemovedFailures { get; } = [];
+
     /// <summary>
-    /// The queues in which a job was a duplicate under a <c>uniqueBy</c> key for which none of the pointers existed. The arrays
-    /// must not be modified.
+    /// The queues that received a job without the fields of their <c>uniqueBy</c>. The arrays must not be modified.
     /// </summary>
-    public HashSet<(byte[] Queue, UniquePointers Pointers)> MergedWithoutKey { get; } = [];
+    public HashSet<(byte[] Queue, UniquePointers Pointers)> MissingUniqueFields { get; } = [];
 
     /// <summary>The encoded results, except for large ones.</summary>
     public PooledBuffer Buffer { get; } = new(64 * 1024, MaxResultBytes);
@@ -198,7 +200,8 @@ public sealed class ApplyOutput : IDisposable
         OverfullVerdicts.Clear();
         DeferredItems = 0;
         RemovedHistory.Clear();
-        MergedWithoutKey.Clear();
+        RemovedFailures.Clear();
+        MissingUniqueFields.Clear();
         Buffer.Clear(MaxRetainedBytes);
         Grants.Clear();
         Permits.Clear();

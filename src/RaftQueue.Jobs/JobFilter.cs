@@ -54,6 +54,12 @@ public ref struct JobFilter
     /// <inheritdoc cref="JobSpec.Parent"/>
     public JobId? Parent;
 
+    /// <summary>Matches only the dead jobs at which a group waits.</summary>
+    public bool HoldsGroup;
+
+    /// <summary>Matches only jobs that succeeded with unread messages.</summary>
+    public bool HasUnreadMessages;
+
     /// <summary>
     /// The <see cref="QueuePatterns"/> to which a search is restricted, or empty for none. It is not part of the encoding.
     /// </summary>
@@ -70,7 +76,14 @@ public ref struct JobFilter
 
     /// <summary>Whether the filter has no criteria and therefore matches every job.</summary>
     public readonly bool IsEmpty =>
-        Queue.IsEmpty && States == 0 && !NeedsContent && CreatedAfterMs is null && CreatedBeforeMs is null && Retrying is null;
+        Queue.IsEmpty
+        && States == 0
+        && !NeedsContent
+        && CreatedAfterMs is null
+        && CreatedBeforeMs is null
+        && Retrying is null
+        && !HoldsGroup
+        && !HasUnreadMessages;
 
     /// <summary>
     /// Whether matching a job against this filter requires data that is stored outside the job's fixed-size record.
@@ -130,6 +143,10 @@ public ref struct JobFilter
         if (record.BeginOptional(!Ids.IsEmpty))
             writer.WriteBinary(Ids);
         JobIdEncoding.WriteOptional(ref record, writer, Parent);
+        if (record.BeginOptional(HoldsGroup))
+            writer.WriteBool(true);
+        if (record.BeginOptional(HasUnreadMessages))
+            writer.WriteBool(true);
     }
 
     /// <summary>Returns false if the encoding is invalid or a value is out of range.</summary>
@@ -156,6 +173,8 @@ public ref struct JobFilter
             && filter.Ids.Length % IdBytes == 0
             && filter.Ids.Length <= MaxIds * IdBytes
             && (reader.TryReadAbsent(ref rest) || JobIdEncoding.TryRead(ref reader, out filter.Parent))
+            && reader.TryReadOptionalFlag(ref rest, out filter.HoldsGroup)
+            && reader.TryReadOptionalFlag(ref rest, out filter.HasUnreadMessages)
             && reader.TryEndRecord(rest);
     }
 
@@ -173,14 +192,19 @@ public ref struct JobFilter
         return Ids.IsEmpty;
     }
 
-    public readonly bool AllowsState(JobState state) => States == 0 || (States & (1 << (int)state)) != 0;
+    public readonly bool AllowsState(JobState state) =>
+        (States == 0 || (States & (1 << (int)state)) != 0)
+        && (!HoldsGroup || state == JobState.Dead)
+        && (!HasUnreadMessages || state == JobState.Succeeded);
 
     /// <summary>
-    /// Checks the criteria that need only the job's fixed-size record: state, enqueue time and retry status. The caller must
+    /// Checks the criteria that need only the job's fixed-size record, such as its state and enqueue time. The caller must
     /// check the queue, because the record identifies it by page number instead of by name.
     /// </summary>
     internal readonly bool Matches(in JobRecord job) =>
         AllowsState(job.State)
+        && (!HoldsGroup || job.HoldsGroup)
+        && (!HasUnreadMessages || job.HasUnreadMessages)
         && !(job.CreatedAt <= CreatedAfterMs)
         && !(job.CreatedAt >= CreatedBeforeMs)
         && (Retrying is null || Retrying == job.Has(JobFlags.Retrying));

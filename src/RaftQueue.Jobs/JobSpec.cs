@@ -77,6 +77,13 @@ public ref struct JobSpec
     public ReadOnlySpan<byte> ResumeState;
 
     /// <summary>
+    /// The schedule that created the original of a dead letter or moved job, or empty. <c>ScheduledForMs</c> is its occurrence.
+    /// Commands contain them only between shards.
+    /// </summary>
+    public ReadOnlySpan<byte> Schedule;
+    public long ScheduledForMs;
+
+    /// <summary>
     /// Records which settings the producer specified. <see cref="JobDefaults"/> sets it before filling in the queue's defaults.
     /// It is not part of the encoding.
     /// </summary>
@@ -100,6 +107,10 @@ public ref struct JobSpec
     /// <summary>Whether the job is a replacement that a waiting holder may be unable to accept.</summary>
     internal readonly bool IsRejectableReplacement =>
         OnConflict == ConflictChoice.Replace && (!DependsOn.IsEmpty || IsExternal || IsDead);
+
+    /// <summary>Whether the job is a replacement that must run after the jobs with its key that it cannot replace.</summary>
+    internal readonly bool IsVersion =>
+        OnConflict == ConflictChoice.Replace && UniqueUntil != UniqueUntil.Window && !IsExternal && InitialEnd is null;
 
     public readonly void Write(in MessagePackWriter writer)
     {
@@ -136,6 +147,10 @@ public ref struct JobSpec
             writer.WriteBinary(ResumeState);
         if (record.BeginOptional(ParentRevision != 0))
             writer.WriteInt64(ParentRevision);
+        if (record.BeginOptional(!Schedule.IsEmpty))
+            writer.WriteString(Schedule);
+        if (record.BeginOptional(!Schedule.IsEmpty))
+            writer.WriteInt64(ScheduledForMs);
     }
 
     /// <summary>
@@ -158,6 +173,8 @@ public ref struct JobSpec
             && reader.TryReadOptionalFlag(ref rest, out read.IsExternal)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadBinaryOrNil(JobLimits.MaxResumeStateBytes, out read.ResumeState))
             && (reader.TryReadAbsent(ref rest) || (reader.TryReadInt64(out read.ParentRevision) && read.ParentRevision >= 0))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadQueueName(out read.Schedule))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64(out read.ScheduledForMs))
             && (!read.IsExternal || read.DependsOn.IsEmpty)
             && (read.IsDead ? read.DependsOn.IsEmpty : read.Error.IsEmpty)
             && reader.TryEndRecord(rest);

@@ -65,10 +65,13 @@ internal sealed class BulkOperations(
         ResultCode code = command.To.IsEmpty ? ResultCode.Ok : _state.Admission.Check(command.To, 0, _state.IsOwn(command.To));
         if (code != ResultCode.Ok)
             return code;
+        command.Filter.HoldsGroup &= _state.Gates.HoldsGroupsAtDeadJobs;
+        command.Filter.HasUnreadMessages &= _state.Gates.KeepsUnreadMessages;
+        bool cancelsDead = command.Filter.HoldsGroup && command.Action == BulkAction.Cancel;
         int states = 0;
         foreach (JobState each in Enum.GetValues<JobState>())
         {
-            if (command.Filter.AllowsState(each) && command.Action.AppliesTo(each))
+            if (command.Filter.AllowsState(each) && (cancelsDead || command.Action.AppliesTo(each)))
                 states |= BitOf(each);
         }
 

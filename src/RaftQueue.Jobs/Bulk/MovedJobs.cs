@@ -117,7 +117,7 @@ internal sealed class MovedJobs(
     /// </summary>
     private void Write(in MessagePackWriter writer, byte[] to, QueueState queue, long slot, in JobRecord job)
     {
-        JobSpec spec = JobCopies.SpecOf(_jobs, job);
+        JobSpec spec = JobCopies.SpecOf(_state, job);
         spec.RunAtMs = job.State == JobState.Dead ? _entry.Now : job.RunAt;
         var origin = new JobReference { Id = new JobId(job.Sequence, _state.Shard, slot), Queue = queue.Name };
         bool hasJoinedGroup = job.Has(JobFlags.HasGroupSlot) || job is { State: JobState.Blocked, IsAwaiting: false };

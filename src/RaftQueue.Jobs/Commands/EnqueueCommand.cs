@@ -4,8 +4,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Enqueues jobs atomically: <c>[ envelope, queue, single, [ job, … ] ]</c>. With <c>single</c>, the result contains the full job
-/// instead of one row per job. To write it, call <see cref="WriteStart"/> and then <see cref="JobSpec.Write"/> for each job.
+/// Enqueues jobs atomically: <c>[ envelope, queue, single, [ job, … ] ; requiresQueue ]</c>. With <c>single</c>, the result
+/// contains the full job instead of one row per job. To write it, call <see cref="WriteStart"/>, then <see cref="JobSpec.Write"/>
+/// for each job, and then <see cref="WriteEnd"/> if it has an optional field.
 /// </summary>
 public ref struct EnqueueCommand
 {
@@ -15,6 +16,12 @@ public ref struct EnqueueCommand
     public ReadOnlySpan<byte> Queue;
     public bool Single;
     public int Count;
+
+    /// <summary>
+    /// Whether the queue must exist. It then stays until it is deleted, because this producer could not create it again. It needs
+    /// <see cref="VersionGates.HasPermanentQueues"/>.
+    /// </summary>
+    public bool RequiresQueue;
 
     /// <summary>Whether any job has <c>onConflict: reject</c>, so that a unique key conflict rejects the whole batch.</summary>
     public bool HasReject;
@@ -36,7 +43,7 @@ public ref struct EnqueueCommand
     /// <summary>A reader positioned at the first job.</summary>
     public MessagePackReader Jobs;
 
-    public static void WriteStart(
+    public static RecordWriter WriteStart(
         in MessagePackWriter writer,
         in CommandEnvelope envelope,
         ReadOnlySpan<byte> queue,
@@ -44,10 +51,17 @@ public ref struct EnqueueCommand
         int jobCount
     )
     {
-        envelope.WriteStart(writer, RequiredFields);
+        RecordWriter record = envelope.WriteStart(writer, RequiredFields);
         writer.WriteString(queue);
         writer.WriteBool(single);
         writer.WriteArrayHeader(jobCount);
+        return record;
+    }
+
+    public static void WriteEnd(in MessagePackWriter writer, RecordWriter record, bool requiresQueue)
+    {
+        if (record.BeginOptional(requiresQueue))
+            writer.WriteBool(true);
     }
 
     /// <summary>Returns false unless every job is well formed and within <see cref="JobLimits"/>.</summary>
@@ -76,7 +90,9 @@ public ref struct EnqueueCommand
         }
 
         command.HasDependencies = dependencies > 0;
-        return dependencies <= JobLimits.MaxDependencies && reader.TryEndRecord(rest);
+        return dependencies <= JobLimits.MaxDependencies
+            && reader.TryReadOptionalFlag(ref rest, out command.RequiresQueue)
+            && reader.TryEndRecord(rest);
     }
 
     /// <summary>Reads only the queue's name, without validating the jobs.</summary>

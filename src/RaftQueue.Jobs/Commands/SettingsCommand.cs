@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs.Commands;
 /// <summary>
 /// Sets the <see cref="ReplicatedSettings"/>: <c>[ idempotencyWindowMs, maxIdempotencyKeys, maxQueues, keepMs, keepDeadMs,
 /// keepFinished, maxAttempts, leaseMs, stateHighWaterPages, maxOperations, operationJobsPerEntry, horizonMs, pagesPerDistrict,
-/// largeStatePages, shards ]</c>.
+/// largeStatePages, shards ; isKeepDeadSet ]</c>.
 /// </summary>
 public static class SettingsCommand
 {

@@ -9,15 +9,27 @@ namespace RaftQueue.Jobs;
 /// </summary>
 internal sealed partial class Dependencies
 {
-    public int OutcomeLength(in DependencyRecord record) => record.Outcome.IsNone ? 0 : blobs.Length(record.Outcome);
+    public int OutcomeLength(in DependencyRecord record) =>
+        record.Outcome.IsNone ? record.SharedResultLength : blobs.Length(record.Outcome);
 
     /// <summary>Returns a copy of <see cref="DependencyRecord.Outcome"/>, which is empty if there is none.</summary>
     public byte[] ReadOutcome(in DependencyRecord record)
     {
+        if (record.IsResultInJob)
+            return jobs.ResultOf(jobs.Load(record.Job.Slot)).ToArray();
         byte[] outcome = new byte[OutcomeLength(record)];
         if (outcome.Length > 0)
             blobs.Read(record.Outcome, outcome);
         return outcome;
+    }
+
+    /// <summary>Must be called before a job loses its result. Returns the number of bytes that its dependents needed.</summary>
+    public int CopyResult(in JobRecord job)
+    {
+        if (job.State != JobState.Succeeded || !TryFindCurrent(job.Sequence, out long slot) || !this[slot].IsResultInJob)
+            return 0;
+        _records.Write(slot, this[slot] with { Outcome = blobs.Write(jobs.ResultOf(job)) });
+        return this[slot].SharedResultLength;
     }
 
     /// <summary>

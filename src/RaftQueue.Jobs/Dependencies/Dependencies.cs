@@ -11,7 +11,7 @@ namespace RaftQueue.Jobs;
 /// time, so that a large fan-out is spread over several log entries. Links remain until the status is final, even if the
 /// dependent has ended, because it may be retried.
 /// </summary>
-internal sealed partial class Dependencies(PageStore pages, int header, BlobStore blobs, Timers timers)
+internal sealed partial class Dependencies(PageStore pages, int header, BlobStore blobs, Timers timers, JobTable jobs)
 {
     /// <summary>
     /// A flag in a timer's value. If set, the timer ends the temporary retention of a job's outcome (see <see cref="Hold"/>)
@@ -176,6 +176,9 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
         if (_links.Insert(link.Entry))
             Retain(slot);
     }
+
+    /// <summary>Sets the timer that reports an unchanged status to the subscribers that have not received it.</summary>
+    public void Notify(long slot, long now) => Change(slot, this[slot].Status, this[slot].WasCancelled, default, now);
 
     /// <summary>Records that a job has dependents in another shard, until <see cref="RemoveShard"/> is called.</summary>
     public void MarkAwaited(in JobId job, ShardId shard, ulong number) =>

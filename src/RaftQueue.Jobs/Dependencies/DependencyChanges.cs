@@ -32,7 +32,7 @@ internal sealed class DependencyChanges(
 
         long slot = link.DependentSlot;
         JobRecord job = _jobs.Load(slot);
-        _state.Bytes.KeepResult(job, record.FinalOutcome);
+        _state.Bytes.KeepResult(job, record);
         if (dependents.IsSettled(job, link, recordSlot))
             return;
         QueueState queue = _queues.At(job.Queue);
@@ -66,6 +66,7 @@ internal sealed class DependencyChanges(
         if (wasRetried && job.EndedByDependency && !_state.Dependencies.Unmet.AnyRejected(job.Sequence))
             commands.TryRetry(queue, slot, job.Sequence);
         _state.Dependencies.UpdateRejection(job.Sequence, _entry.Now);
+        _state.Retention.DependencyChanged(slot, job.Sequence);
     }
 
     /// <summary>A job that has waited and was last released has no backoff or token to keep, whatever failed earlier.</summary>

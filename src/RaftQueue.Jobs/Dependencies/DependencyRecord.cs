@@ -63,9 +63,21 @@ internal struct DependencyRecord
     /// </summary>
     public ulong Holds
     {
-        readonly get => Version;
-        set => Version = value;
+        readonly get => (uint)Version;
+        set => Version = (Version & ~(ulong)uint.MaxValue) | (uint)value;
     }
+
+    /// <summary>
+    /// For a job of this shard that had succeeded before it became a dependency, the length of its result, and otherwise 0. The
+    /// result is read from the job until that is removed or retried, and from <see cref="Outcome"/> afterward.
+    /// </summary>
+    public int SharedResultLength
+    {
+        readonly get => Indexing == DependencyIndexing.ByNumber ? 0 : (int)(Version >> 32);
+        init => Version = (ulong)value << 32;
+    }
+
+    public readonly bool IsResultInJob => Outcome.IsNone && SharedResultLength > 0;
 
     /// <summary>
     /// For a job of another shard that has succeeded, and therefore needs no <see cref="Version"/>: the hash of its result, by

@@ -129,7 +129,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
         _dependencies.AddDependent(slot, link);
         DependencyRecord record = _dependencies[slot];
         _state.Bytes.Add(job, QueueBytes.PerDependency);
-        _state.Bytes.KeepResult(job, record.FinalOutcome);
+        _state.Bytes.KeepResult(job, record);
         _state.Successors.Add(record.Job, dependent);
         return Track(job, link, slot, out _);
     }
@@ -248,7 +248,9 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
             long slot = FindOrAdd(id, acceptsGhost: false);
             var link = DependencyLink.OfShard(slot, command.Shard, one.Number);
             DependencyRecord record = _dependencies[slot];
-            if (record.IsFinal)
+            // Each report copies a result, so timers send those that exceed the command's budget.
+            bool reportsLater = record.HasSucceeded && _entry.Work.IsCommandSpent && _state.Gates.SharesStoredResults;
+            if (record.IsFinal && !reportsLater)
                 // The dependency's outcome is final, so the other shard needs no subscription. Let the record's retention end
                 // now, so that a timer frees the record if nothing else references it.
                 _dependencies.Hold(slot, _entry.Now);
@@ -258,7 +260,9 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
                 _dependencies.MarkAwaited(id, command.Shard, one.Number);
             if (mode == AwaitMode.LastingAfterHold)
                 _dependencies.EndHold(slot, _entry.Now);
-            if (record.Status != DependencyStatus.Pending)
+            if (reportsLater)
+                _dependencies.Notify(slot, _entry.Now);
+            else if (record.Status != DependencyStatus.Pending)
                 Report(command.Shard, [one.Number], record);
         }
 
@@ -334,6 +338,8 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
             return Add(id, DependencyIndexing.Current, DependencyStatus.Succeeded);
         if (!_state.TryFind(id, out JobRecord job))
             return Add(id, DependencyIndexing.ByNumber, DependencyStatus.Lost);
+        if (job.State == JobState.Succeeded && _state.Gates.SharesStoredResults)
+            return Add(id, DependencyIndexing.Current, DependencyStatus.Succeeded, sharedResultLength: _jobs.ResultLengthOf(job));
         DependencyStatus status =
             !job.State.IsFinished() ? DependencyStatus.Pending
             : job.State == JobState.Succeeded ? DependencyStatus.Succeeded
@@ -353,7 +359,8 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
         DependencyIndexing indexing,
         DependencyStatus status,
         bool wasCancelled = false,
-        ReadOnlySpan<byte> result = default
+        ReadOnlySpan<byte> result = default,
+        int sharedResultLength = 0
     )
     {
         _entry.Work.AddCopied(result.Length);
@@ -366,6 +373,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
                 Indexing = indexing,
                 Status = status,
                 WasCancelled = wasCancelled,
+                SharedResultLength = sharedResultLength,
             },
             result
         );

@@ -14,7 +14,7 @@ public sealed class HistoryPlan
     /// <summary>A quota counts as full from here, so that room is made before its producers are rejected.</summary>
     private const int QuotaPercent = 90;
 
-    private const long MaxBytes = 16 << 20;
+    internal const long MaxBytes = 16 << 20;
 
     /// <summary>For how long a quota makes room for a request that it has rejected.</summary>
     private const long RejectionMs = 60_000;
@@ -105,7 +105,7 @@ public sealed class HistoryPlan
     }
 
     /// <summary>Aims one percent below the threshold, so that a steady load causes few, larger batches.</summary>
-    private static long Excess(long usedBytes, long maxBytes, int thresholdPercent) =>
+    internal static long Excess(long usedBytes, long maxBytes, int thresholdPercent) =>
         usedBytes * 100 > maxBytes * thresholdPercent ? usedBytes - (maxBytes * (thresholdPercent - 1) / 100) : 0;
 
     private void ChooseForQuotas(QuotaExcess[] excesses, Source[] others)

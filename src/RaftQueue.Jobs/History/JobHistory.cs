@@ -1,6 +1,9 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>Counts the history of a shard, which consists of its succeeded jobs, and says which may be removed early.</summary>
+/// <summary>
+/// Counts the history of a shard, which consists of its succeeded jobs without unread messages, and decides which of them may be
+/// removed early.
+/// </summary>
 internal sealed class JobHistory(ShardState state)
 {
     /// <summary>The time that a client always has to read a result, or to enqueue a job that depends on it.</summary>
@@ -8,6 +11,8 @@ internal sealed class JobHistory(ShardState state)
 
     /// <summary>A queue's <c>keepMs</c> also protects the jobs that were enqueued before it was set.</summary>
     public static bool IsKeptIn(QueueState queue) => queue.Settings.Defaults.KeepMs is not null;
+
+    public static bool IsHistory(in JobRecord job) => job is { State: JobState.Succeeded, HasUnreadMessages: false };
 
     /// <summary>Counts a job that succeeds. <see cref="JobTable.Run"/> must hold its saved run data.</summary>
     public void Add(QueueState queue, in JobRecord job) =>
@@ -24,7 +29,7 @@ internal sealed class JobHistory(ShardState state)
         Count(queue, -BytesOf(job));
     }
 
-    public long BytesOf(in JobRecord job) => job.State == JobState.Succeeded ? state.Bytes.Of(job) : 0;
+    public long BytesOf(in JobRecord job) => IsHistory(job) ? state.Bytes.Of(job) : 0;
 
     /// <summary>Must follow every change to the data of a job that may have succeeded.</summary>
     public void Resize(QueueState queue, in JobRecord job, long previousBytes)
@@ -36,7 +41,7 @@ internal sealed class JobHistory(ShardState state)
     /// <summary>Returns the time from which a job may be removed early, or null if it never may in its current state.</summary>
     public long? RemovableAtMs(in JobRecord job)
     {
-        if (job.State != JobState.Succeeded || state.Jobs.Rare(job) is not { KeepMs: null, IsExternal: false })
+        if (!IsHistory(job) || state.Jobs.Rare(job) is not { KeepMs: null, IsExternal: false })
             return null;
         state.Jobs.Run.Load(job.Run);
         return state.Jobs.Run.FinishedAt + MinAgeMs;
@@ -49,16 +54,15 @@ internal sealed class JobHistory(ShardState state)
             return ResultCode.InvalidCommand;
         foreach ((long slot, ulong sequence) in command.Jobs.TakeWhile(_ => !state.Entry.Work.IsCommandSpent))
         {
-            bool isRemovable =
-                current.TryTouch(slot, sequence, out JobRecord job, out QueueState queue)
-                && !IsKeptIn(queue)
-                && RemovableAtMs(job) <= state.Entry.Now;
-            if (!isRemovable)
+            if (!current.TryTouch(slot, sequence, out JobRecord job, out QueueState queue))
+                continue;
+            bool hasFailed = Retention.IsRemovable(job);
+            if (!hasFailed && (IsKeptIn(queue) || !(RemovableAtMs(job) <= state.Entry.Now)))
                 continue;
             // As at the end of its retention, the job leaves its result to its dependents, and its key to its window.
             lifecycle.Evict(queue, slot, ref job);
             state.Entry.MixOutcome(sequence);
-            state.Entry.Output.RemovedHistory.Add(queue.Name);
+            (hasFailed ? state.Entry.Output.RemovedFailures : state.Entry.Output.RemovedHistory).Add(queue.Name);
         }
 
         return ResultCode.Ok;

@@ -3,8 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Removes succeeded jobs before their retention ends: <c>[ [ [ slot, sequence ], … ] ]</c>. The leader chooses them with a
-/// <see cref="HistoryPlan"/>, and the shard skips those that must be kept.
+/// Removes finished jobs to make room: <c>[ [ [ slot, sequence ], … ] ]</c>. The leader chooses them with a
+/// <see cref="HistoryPlan"/> or a <see cref="FailedJobPlan"/>, and the shard skips those that must be kept.
 /// </summary>
 public sealed record RemoveHistoryCommand(IReadOnlyList<(long Slot, ulong Sequence)> Jobs)
 {

@@ -32,7 +32,7 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
             else if (job.Has(JobFlags.Expires) && job.Time <= _entry.Now)
                 lifecycle.ExpireJob(queue, slot, ref job);
             else if (job.State.IsFinished() && !job.Has(JobFlags.Ghost) && job.Time <= _entry.Now)
-                lifecycle.Evict(queue, slot, ref job);
+                lifecycle.EndRetention(queue, slot, ref job);
             else
                 return;
             lifecycle.TrimAfterFinish();
@@ -132,11 +132,30 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
     }
 
     /// <summary>Returns the slot of the job that holds a unique key at the entry's timestamp, or 0 if there is none.</summary>
-    public long FindHolder(QueueState queue, ReadOnlySpan<byte> key)
+    public long FindHolder(QueueState queue, scoped in JobKey key)
     {
         long slot = _keys.Find(queue.Page.Value, key);
-        if (slot == 0 || (!IsBehind && !_operations.AnyRunning))
-            return slot;
+        // A holder that ends can pass the key to another job.
+        for (long settled = 0; slot != 0 && slot != settled && (IsBehind || _operations.AnyRunning); )
+            (settled, slot) = (slot, SettleHolder(queue, key, slot));
+        return slot;
+    }
+
+    /// <summary>Releases one held group, unless the queue has <c>onDead: hold</c>. Returns false if none is left.</summary>
+    public bool TryReleaseHeldGroup(QueueState queue)
+    {
+        if (queue.Record.HeldGroups == 0 || queue.Settings.HoldsGroupsAtDead)
+            return false;
+        long slot = queue.DeadHolders.First;
+        JobRecord job = _jobs.Load(slot);
+        if (TrySettleClaims(queue, slot, ref job) && job.HoldsGroup)
+            lifecycle.ReleaseHeldGroup(queue, slot, ref job);
+        return true;
+    }
+
+    /// <summary>Brings the holder of a key up to date, and returns the slot of the job that holds the key afterward.</summary>
+    private long SettleHolder(QueueState queue, scoped in JobKey key, long slot)
+    {
         JobRecord job = _jobs.Load(slot);
         if (!job.Has(JobFlags.Ghost) && IsClaimed(queue, slot, job))
         {

@@ -22,6 +22,9 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     {
         if (queue.Settings.DeadLetterQueue is not { } name || !JobCopies.CanCopy(_state, job) || _jobs.Rare(job).IsExternal)
             return;
+        // An operator resumes such a job by its id, from one of its steps, or as the next job of its group.
+        if (job.HoldsGroup || (_state.Gates.KeepsResumableJobsInQueue && _jobs.HasResumeState(job)))
+            return;
         if (MemoryMarshal.Cast<byte, ulong>(DiedIn(queue, job)).Contains(StableHash.Hash64(name)))
             return;
         if (!_state.IsOwn(name))
@@ -58,7 +61,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         var origin = new JobReference { Id = new JobId(job.Sequence, _state.Shard, slot), Queue = queue.Name };
         RecordWriter record = DeadLetterCommand.WriteContentStart(writer, name, origin, job.Reason, DiedIn(queue, job));
         views.WriteAttempts(writer, _jobs.Run.AttemptCount);
-        JobCopies.SpecOf(_jobs, job).Write(writer);
+        JobCopies.SpecOf(_state, job).Write(writer);
         if (record.BeginOptional(!_jobs.Run.Log.IsNone))
             writer.WriteRaw(new JobLogs(_state).Read());
     }

@@ -14,7 +14,6 @@ internal sealed partial class Enqueues(
 ) : JobStorePart(state), IDisposable
 {
     private readonly PooledBuffer _content = new();
-    private readonly DerivedKey _derivedKey = new();
     private readonly ResumeStates _resumeStates = new(state);
     private readonly Revisions _revisions = new(state, states, lifecycle, dependents);
     private readonly Replacements _replacements = new(state, states, lifecycle, dependents);
@@ -23,6 +22,8 @@ internal sealed partial class Enqueues(
     // unique key, this is the id of the existing job.
     private readonly List<JobId> _earlier = [];
     private readonly HashSet<int> _referenced = []; // The indexes of the command's jobs that later jobs depend on.
+
+    public NewJobKeys Keys { get; } = new(state, current);
 
     /// <summary>
     /// The slot of the most recently enqueued job or, if its unique key was already taken, of the existing job with that key.
@@ -45,9 +46,10 @@ internal sealed partial class Enqueues(
         if (command.HasDependencies && IsAnyForbidden(command))
             return ResultCode.Forbidden;
         QueueState? queue = _queues.Find(command.Queue);
-        if (queue is null && _queues.Count >= _state.Settings.MaxQueues)
-            return ResultCode.TooManyQueues;
-        BeginList();
+        bool requiresQueue = command.RequiresQueue && _state.Gates.HasPermanentQueues;
+        if (queue is null && (requiresQueue || _queues.Count >= _state.Settings.MaxQueues))
+            return requiresQueue ? ResultCode.QueueNotFound : ResultCode.TooManyQueues;
+        Keys.BeginList();
         command.HasNewWork |= !_state.Admission.AreParentsLeased;
         if (command.HasNewWork ? _state.IsFull : _state.Size.IsOverfull)
             return ResultCode.StateFull;
@@ -63,6 +65,7 @@ internal sealed partial class Enqueues(
             return exceeded;
 
         queue ??= _queues.Create(command.Queue);
+        queue.Record.IsPermanent |= requiresQueue;
         _queues.MarkDirty(queue);
         var writer = new MessagePackWriter(_entry.Reply);
         if (_entry.NeedsResult && !command.Single)
@@ -117,9 +120,6 @@ internal sealed partial class Enqueues(
         }
     }
 
-    /// <summary>Must precede the first call of <see cref="KeyOf"/> for the jobs of a list.</summary>
-    public void BeginList() => _derivedKey.BeginList();
-
     public void EndList()
     {
         _earlier.Clear();
@@ -137,11 +137,19 @@ internal sealed partial class Enqueues(
     )
     {
         queue.Settings.Defaults.ApplyTo(ref spec, _content);
-        ReadOnlySpan<byte> key = KeyOf(queue, spec);
+        JobKey key = Keys.Of(queue, spec);
         long holder = key.IsEmpty || spec.IsCancelled ? 0 : current.FindHolder(queue, key);
         if (holder != 0 && _revisions.IsOutdated(holder, spec))
         {
             _revisions.Supersede(queue, holder);
+            holder = 0;
+        }
+
+        if (Keys.IsVersion(spec) && (holder == 0 || !_jobs.Load(holder).IsReplacement))
+            states.Lines.AdoptUnlisted(queue, key.Text);
+        if (holder != 0 && Keys.Succeeds(spec, holder))
+        {
+            states.Lines.TakeKeyFrom(holder);
             holder = 0;
         }
 
@@ -157,10 +165,9 @@ internal sealed partial class Enqueues(
             spec.Error = hasMessages ? Replacements.MessagesError : Replacements.ConflictError;
         }
 
-        if (!isNew && spec.UniqueKey.IsEmpty && _derivedKey.LacksAllValues(spec))
-            _entry.Output.MergedWithoutKey.Add((queue.Name, queue.Settings.UniquePointers!));
+        Keys.ReportMissingFields(queue, spec, isDuplicate: !isNew);
         WasLastDropped = !isNew && replaced != true;
-        LastSlot = isNew ? Create(queue, spec, key, schedule, scheduledForMs, owner) : holder;
+        LastSlot = isNew ? Create(queue, spec, key.Text, schedule, scheduledForMs, owner) : holder;
         _entry.MixOutcome((ulong)LastSlot);
     }
 
@@ -191,17 +198,6 @@ internal sealed partial class Enqueues(
     }
 
     /// <summary>
-    /// Returns the job's unique key: the explicit one, or else the one that the queue's <c>uniqueBy</c> setting derives from the
-    /// payload. Returns an empty span if there is neither.
-    /// </summary>
-    public ReadOnlySpan<byte> KeyOf(QueueState? queue, scoped in JobSpec spec)
-    {
-        if (!spec.UniqueKey.IsEmpty)
-            return spec.UniqueKey;
-        return queue?.Settings.UniquePointers is { } pointers ? _derivedKey.Of(pointers, spec, _entry.Work) : default;
-    }
-
-    /// <summary>
     /// Returns whether any job with <c>onConflict: reject</c> has a unique key that is already held, by an existing job or an
     /// earlier one in the batch. If so, writes the conflicts as the command's result.
     /// </summary>
@@ -221,8 +217,8 @@ internal sealed partial class Enqueues(
             HashSet<byte[]>? earlier = command.Count > 1 ? new(new NameComparer()) : null;
             for (var jobs = command.ReadJobs(); jobs.MoveNext(); )
             {
-                ReadOnlySpan<byte> key = KeyOf(queue, jobs.Current);
-                bool isRepeated = !key.IsEmpty && earlier?.Add(key.ToArray()) == false;
+                JobKey key = Keys.Of(queue, jobs.Current);
+                bool isRepeated = !key.IsEmpty && earlier?.Add(key.Text.ToArray()) == false;
                 if (jobs.Current.OnConflict != ConflictChoice.Reject || jobs.Current.UniqueKey.IsEmpty)
                     continue;
                 long holder = queue is null ? 0 : current.FindHolder(queue, key);
@@ -249,7 +245,11 @@ internal sealed partial class Enqueues(
         {
             if (jobs.Current.DependsOn.IsEmpty)
                 continue;
-            if (jobs.Current.OnConflict != ConflictChoice.Replace && IsHeld(_queues.Find(command.Queue), jobs.Current))
+            // A duplicate creates no job, so its dependencies do not matter.
+            if (
+                jobs.Current.OnConflict != ConflictChoice.Replace
+                && Keys.FindHolder(_queues.Find(command.Queue), jobs.Current) != 0
+            )
                 continue;
             if (dependents.IsAnyMissing(jobs.Current.DependsOn, jobs.Index, out Dependency missing))
                 rows.Add((jobs.Index, missing));
@@ -281,7 +281,7 @@ internal sealed partial class Enqueues(
         bool checksMessages = _state.Gates.ProtectsMessagesFromReplacement && !_state.Mailboxes.IsEmpty;
         if (!command.HasRejectableReplacement && !checksMessages)
             return false;
-        var check = new ReplacementCheck(_state, this, current, dependents);
+        var check = new ReplacementCheck(_state, Keys, dependents);
         var rows = new List<(int Index, long Holder, ResultCode Code)>();
         for (var jobs = command.ReadJobs(); jobs.MoveNext(); )
         {
@@ -309,7 +309,7 @@ internal sealed partial class Enqueues(
     {
         if (queue is null || spec.OnConflict != ConflictChoice.Replace)
             return 0;
-        long holder = current.FindHolder(queue, KeyOf(queue, spec));
+        long holder = Keys.FindHolder(queue, spec);
         queue.Settings.Defaults.ApplyTo(ref spec, _content);
         return holder != 0 && _jobs.Load(holder) is { WaitsToRun: true } job && _revisions.ProtectsMessages(job, spec)
             ? holder
@@ -341,16 +341,6 @@ internal sealed partial class Enqueues(
         }
 
         dependents.Subscriptions.Begin(holdsJobs: static _ => true);
-    }
-
-    /// <summary>
-    /// Returns whether another job holds this job's unique key. If so, no job is created, and its dependencies need not be
-    /// checked.
-    /// </summary>
-    private bool IsHeld(QueueState? queue, scoped in JobSpec spec)
-    {
-        ReadOnlySpan<byte> key = KeyOf(queue, spec);
-        return queue is not null && !key.IsEmpty && current.FindHolder(queue, key) != 0;
     }
 
     private void WriteRejection(in MessagePackWriter writer, int index, long holder, ResultCode code)
@@ -408,8 +398,8 @@ internal sealed partial class Enqueues(
         _jobs.SetPayload(ref job, spec.PayloadKind, spec.Payload, district);
         RareFields rare = RareFields.Of(spec, key) with
         {
-            Schedule = schedule,
-            ScheduledForMs = scheduledForMs,
+            Schedule = schedule is null ? spec.Schedule : schedule,
+            ScheduledForMs = schedule is null ? spec.ScheduledForMs : scheduledForMs,
             FiredAtSequence = job.Sequence,
             Owner = owner,
             Parent = spec.Parent,
@@ -429,10 +419,10 @@ internal sealed partial class Enqueues(
         }
 
         states.Groups.Assign(queue, spec, ref job, ref rare);
-        if (!rare.Schedule.IsEmpty)
+        if (schedule is not null)
             job.Set(JobFlags.FromSchedule);
         if (!key.IsEmpty)
-            TakeKey(queue, slot, ref job, spec, ref rare);
+            Keys.Take(slot, ref job, spec, ref rare);
         _jobs.SetRare(ref job, rare, district);
         states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
         queue.Record.EnqueuedTotal++;
@@ -471,38 +461,6 @@ internal sealed partial class Enqueues(
     private bool HasUnmetDependencies(in JobRecord job) =>
         _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None;
 
-    private void TakeKey(QueueState queue, long slot, ref JobRecord job, scoped in JobSpec spec, scoped ref RareFields rare)
-    {
-        UniqueUntil until = spec.UniqueKey.IsEmpty ? UniqueUntil.Finished : spec.UniqueUntil;
-        if (spec.IsCancelled || spec.IsConflicting)
-        {
-            // Only a retry takes the key. A retry opens no window, so the job then holds such a key until it finishes.
-            job.Set(until == UniqueUntil.Leased ? JobFlags.KeyUntilLeased : JobFlags.None);
-            lifecycle.RememberKey(slot, ref job, rare.UniqueKey);
-            return;
-        }
-
-        if (until == UniqueUntil.Window)
-        {
-            job.Set(JobFlags.KeyUntilWindow);
-            if (spec.UniqueWindowMs == 0)
-            {
-                lifecycle.RememberKey(slot, ref job, rare.UniqueKey);
-                return;
-            }
-
-            rare.WindowEndMs = _entry.Now + spec.UniqueWindowMs;
-            _timers.Insert(TimerKind.UniqueWindow, _entry.Now + spec.UniqueWindowMs, job.Sequence, slot);
-        }
-        else if (until == UniqueUntil.Leased)
-        {
-            job.Set(JobFlags.KeyUntilLeased);
-        }
-
-        job.Set(JobFlags.HoldsKey);
-        _keys.Acquire(queue.Page.Value, rare.UniqueKey, slot);
-    }
-
     /// <summary>
     /// Returns how many jobs the queue must have room for before this enqueue can proceed (<c>onFull: wait</c>). Returns 0 if the
     /// enqueue should not wait, because it creates no jobs, the queue does not allow waiting, or the queue can never hold that
@@ -512,7 +470,7 @@ internal sealed partial class Enqueues(
     {
         if (_queues.Find(command.Queue) is not { Settings.WaitsWhenFull: true } queue)
             return 0;
-        BeginList();
+        Keys.BeginList();
         int created = CountNew(queue, command, isReadOnly: true);
         return created <= queue.Settings.MaxJobs ? created : 0;
     }
@@ -533,8 +491,9 @@ internal sealed partial class Enqueues(
         int created = 0;
         for (var jobs = command.ReadJobs(); jobs.MoveNext(); )
         {
-            ReadOnlySpan<byte> key = KeyOf(queue, jobs.Current);
-            if (key.IsEmpty || (isReadOnly ? _keys.Find(queue.Page.Value, key) : current.FindHolder(queue, key)) == 0)
+            JobKey key = Keys.Of(queue, jobs.Current);
+            long holder = isReadOnly && !key.IsEmpty ? _keys.Find(queue.Page.Value, key) : Keys.FindHolder(queue, jobs.Current);
+            if (holder == 0 || Keys.Succeeds(jobs.Current, holder))
                 created++;
         }
 
@@ -544,12 +503,12 @@ internal sealed partial class Enqueues(
     public void TrimBuffers()
     {
         _content.Clear(ApplyOutput.MaxRetainedBytes);
-        _derivedKey.Trim();
+        Keys.TrimBuffers();
     }
 
     public void Dispose()
     {
         _content.Dispose();
-        _derivedKey.Dispose();
+        Keys.Dispose();
     }
 }

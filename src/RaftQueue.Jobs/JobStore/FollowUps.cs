@@ -21,7 +21,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     /// <summary>Must be called before anything else is done with the follow-ups of an item.</summary>
     public void BeginItem(ReadOnlySpan<byte> followUps)
     {
-        enqueues.BeginList();
+        enqueues.Keys.BeginList();
         _entry.Work.AddSteps(new FollowUp.Reader(followUps).Count);
     }
 
@@ -73,14 +73,14 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
 
             if (!rejects)
                 continue;
-            long holder = current.FindHolder(queue, key);
+            long holder = current.FindHolder(queue, new JobKey(key));
             if (holder != 0 && holder != succeeding)
                 return ResultCode.UniqueConflict;
         }
 
         if (
             checksReplacements
-            && new ReplacementCheck(_state, enqueues, current, dependents).FindConflict(followUps, succeeding) is { } conflict
+            && new ReplacementCheck(_state, enqueues.Keys, dependents).FindConflict(followUps, succeeding) is { } conflict
         )
         {
             rejectedIndex = conflict;
@@ -269,7 +269,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     {
         if (!FollowUpsCommand.TryRead(body, out FollowUpsCommand command))
             return ResultCode.InvalidCommand;
-        enqueues.BeginList();
+        enqueues.Keys.BeginList();
         ulong owner = command.Owner;
         ShardId? sender = null;
         for (var each = new FollowUp.Reader(command.FollowUps); each.MoveNext(); )

@@ -13,6 +13,7 @@ internal sealed class JobCommands(
 ) : JobStorePart(state)
 {
     private readonly Revisions _revisions = new(state, states, lifecycle, dependents);
+    private readonly RetriedKeys _retriedKeys = new(state, states.Lines, current);
 
     public ResultCode ApplyCancelOrRetry(CommandType type, ReadOnlySpan<byte> body)
     {
@@ -30,7 +31,7 @@ internal sealed class JobCommands(
             return ResultCode.HasMessages;
         if (type == CommandType.Cancel)
         {
-            if (job.State is JobState.Succeeded or JobState.Dead)
+            if (job.State is JobState.Succeeded or JobState.Dead && !job.HoldsGroup)
                 return ResultCode.WrongState;
             if (command.Force && job.State == JobState.Leased)
                 lifecycle.ForceCancel(queue, command.Slot, ref job);
@@ -79,10 +80,9 @@ internal sealed class JobCommands(
     }
 
     /// <summary>
-    /// Restarts a finished job with its attempt count reset. The retry is rejected if the job must reacquire its unique key and
-    /// another job holds it. This applies to a key that is held until the job finishes, and to one that is held until the first
-    /// lease if the job was never leased. The retry is also rejected if the job has moved or is moving to another queue, which
-    /// would run its work twice, or if a dependency can never be met. The job is blocked while a dependency is unmet.
+    /// Restarts a finished job with its attempt count reset. The retry is rejected if its unique key forbids it (see
+    /// <see cref="RetriedKeys"/>), if the job has moved or is moving to another queue, which would run its work twice, or if a
+    /// dependency can never be met. The job is blocked while a dependency is unmet.
     /// </summary>
     /// <param name="force">See <see cref="CancelOrRetryCommand.Force"/>.</param>
     public ResultCode TryRetry(QueueState queue, long slot, ulong sequence, bool force = false, MessageChoice messages = default)
@@ -94,23 +94,10 @@ internal sealed class JobCommands(
             return ResultCode.WrongState;
         if (job.State == JobState.Succeeded && _state.Mailboxes.LacksChoice(job, messages))
             return ResultCode.HasMessages;
-        bool takesKey =
-            !rare.UniqueKey.IsEmpty && !job.Has(JobFlags.KeyUntilWindow) && (!job.Has(JobFlags.KeyUntilLeased) || job.Fence == 0);
-        if (takesKey)
-        {
-            byte[] key = rare.UniqueKey.ToArray();
-            if (current.FindHolder(queue, key) != 0)
-                return ResultCode.UniqueConflict;
-            // Reload the job. `FindHolder` may have finished the job that previously held the unique key, and this job may then
-            // have been evicted because the queue retains too many finished jobs.
-            if (!_jobs.TryLoad(slot, sequence, out job))
-                return ResultCode.JobNotFound;
-            _keys.RemoveFormerHolder(queue.Page.Value, key, slot);
-            job.Clear(JobFlags.HadKey);
-            _keys.Acquire(queue.Page.Value, key, slot);
-            job.Set(JobFlags.HoldsKey);
-        }
-
+        if (_retriedKeys.TryRestore(queue, slot, ref job, out JobId? successor) is not ResultCode.Ok and var conflict)
+            return conflict;
+        _entry.Work.AddCopied(_state.Dependencies.CopyResult(job));
+        bool wasDead = job.State == JobState.Dead;
         states.Leave(queue, slot, ref job);
         JobLifecycle.InvalidateExpiredToken(ref job);
         if (job.State == JobState.Succeeded)
@@ -141,10 +128,15 @@ internal sealed class JobCommands(
         states.ArmExpiry(slot, ref job, continues ? null : rare.ExpireAfterMs);
         _state.Dependencies.JobRetried(sequence, _entry.Now);
         dependents.Refresh(slot, job, force);
-        if (isExternal || _state.Dependencies.Unmet.Worst(sequence, out _) != UnmetDependency.None)
+        bool isBlocked = isExternal || _state.Dependencies.Unmet.Worst(sequence, out _) != UnmetDependency.None;
+        if (wasDead)
+            states.Places.Return(queue, slot, ref job, isBlocked);
+        if (isBlocked)
             states.Await(queue, slot, ref job, isExternal);
         else
             states.Wait(queue, slot, ref job, retry: false);
+        if (successor is { } later)
+            states.AwaitPredecessorAgain(later.Slot);
         return ResultCode.Ok;
     }
 
@@ -170,19 +162,8 @@ internal sealed class JobCommands(
         JobSpec spec = command.Job;
         using var content = new PooledBuffer();
         queue.Settings.Defaults.ApplyTo(ref spec, content);
-        if (command.Fields.HasFlag(ChangedFields.Payload) && _revisions.MustStartOver(job, spec, comparesType: false))
-        {
-            if (_state.Mailboxes.LacksChoice(job, command.Messages))
-                return ResultCode.HasMessages;
-            _revisions.StartOver(queue, command.Slot, ref job, command.Messages);
-        }
-        else if (MustDeleteMessages(job, command.Messages))
-        {
-            if (job.State != JobState.Succeeded)
-                return ResultCode.HasMessages;
-            _state.Mailboxes.Delete(job);
-        }
-
+        if (TryDiscardProgress(queue, ref job, command) is not ResultCode.Ok and var rejection)
+            return rejection;
         // A handler that starts over reads from the first message, which may already exist.
         if (command.Fields.HasFlag(ChangedFields.ResumeState))
             lifecycle.EndMessageWait(queue, command.Slot, ref job);
@@ -193,6 +174,8 @@ internal sealed class JobCommands(
         if (command.Fields.HasFlag(ChangedFields.ResumeState) && job.State.IsFinished())
             dependents.DropWaits(command.Slot, ref job);
         _state.History.Resize(queue, job, historyBytes);
+        if (job.HasUnreadMessages && !_state.Mailboxes.HasMessages(job))
+            ReturnToHistory(queue, command.Slot, ref job);
         job.Version++;
         if (command.Fields.HasFlag(ChangedFields.Priority))
             job.SetPrioritySource(spec.ProducerSettings);
@@ -205,6 +188,50 @@ internal sealed class JobCommands(
         if (_entry.NeedsResult)
             views.WriteJobResult(command.Slot);
         return ResultCode.Ok;
+    }
+
+    /// <summary>Clears what a different payload outdates, and deletes messages, as far as the change agrees to that.</summary>
+    private ResultCode TryDiscardProgress(QueueState queue, ref JobRecord job, scoped in ChangeCommand command)
+    {
+        bool isProtected = _state.Gates.ProtectsResumeStates;
+        bool startsOver =
+            command.Fields.HasFlag(ChangedFields.Payload)
+            && _revisions.MustStartOver(job, command.Job, comparesType: false)
+            && !(isProtected && IsOnlyReformatted(job, command.Job));
+        if (startsOver)
+        {
+            if (isProtected && _jobs.HasResumeState(job) && !command.Fields.HasFlag(ChangedFields.ResumeState))
+                return ResultCode.HasResumeState;
+            if (_state.Mailboxes.LacksChoice(job, command.Messages))
+                return ResultCode.HasMessages;
+            _revisions.StartOver(queue, command.Slot, ref job, command.Messages);
+        }
+        else if (MustDeleteMessages(job, command.Messages))
+        {
+            if (job.State != JobState.Succeeded)
+                return ResultCode.HasMessages;
+            _state.Mailboxes.Delete(job);
+        }
+
+        return ResultCode.Ok;
+    }
+
+    private bool IsOnlyReformatted(in JobRecord job, scoped in JobSpec spec)
+    {
+        if (job.PayloadKind != PayloadKind.Json || spec.PayloadKind != PayloadKind.Json)
+            return false;
+        _entry.Work.AddParsed(job.Payload.Length + spec.Payload.Length);
+        return CanonicalJson.AreEqual(_jobs.ReadBlob(job.Payload), spec.Payload);
+    }
+
+    /// <summary>Retains a job whose unread messages were deleted like one that has just succeeded.</summary>
+    private void ReturnToHistory(QueueState queue, long slot, ref JobRecord job)
+    {
+        states.Leave(queue, slot, ref job);
+        job.Time = _entry.Now + _state.Retention.PeriodMs(job, _jobs.Rare(job), isKeptAsDead: false);
+        _state.History.Resize(queue, job, previousBytes: 0);
+        states.EnterFinished(queue, slot, ref job);
+        lifecycle.ScheduleTrim(queue);
     }
 
     /// <summary>Only a job that starts over can comply, because the state of any other may refer to its messages.</summary>
@@ -256,6 +283,7 @@ internal sealed class JobCommands(
         states.DisarmExpiry(slot, ref job);
         job.Priority = (byte)priority;
         job.RunAt = runAt;
+        job.KeepsPlace &= runAt <= _entry.Now;
         if (job.LastEnd is LeaseEnd.Expiry or LeaseEnd.NackAllowingAck)
             // After a lease has expired, `Time` holds the due time that is restored if the worker still releases the job. Update
             // it too, so that a late release does not undo the new due time.

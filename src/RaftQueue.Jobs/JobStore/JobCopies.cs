@@ -15,11 +15,12 @@ internal static class JobCopies
         && !(state.Gates.KeepsFinishedExternalJobs && state.Jobs.Rare(job).IsExternal);
 
     /// <summary>
-    /// Returns the job's parent and resume state, and the payload and options that the producer gave it, except for its due time
-    /// and expiry. The spans are valid until the next call of <see cref="JobTable.Rare"/>.
+    /// Returns the job's parent, schedule and resume state, and the payload and options that the producer gave it, except for its
+    /// due time and expiry. The spans are valid until the next call of <see cref="JobTable.Rare"/>.
     /// </summary>
-    public static JobSpec SpecOf(JobTable jobs, in JobRecord job)
+    public static JobSpec SpecOf(ShardState state, in JobRecord job)
     {
+        JobTable jobs = state.Jobs;
         RareFields rare = jobs.Rare(job);
         ProducerSettings own = job.ProducerSettings;
         return new JobSpec
@@ -40,6 +41,8 @@ internal static class JobCopies
             KeepDeadMs = own.HasFlag(ProducerSettings.KeepDead) ? rare.KeepDeadMs : null,
             Parent = rare.Parent,
             IsExternal = rare.IsExternal,
+            Schedule = state.Gates.CopiesKeepSchedule ? rare.Schedule : default,
+            ScheduledForMs = rare.ScheduledForMs,
             ResumeState = jobs.ReadBlob(jobs.Run.BlobsOf(job.Run).ResumeState),
         };
     }

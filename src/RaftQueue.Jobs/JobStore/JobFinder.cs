@@ -318,6 +318,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
             OperationStage.Scheduled => filter.AllowsState(JobState.Scheduled),
             OperationStage.Blocked or OperationStage.Dependent => filter.AllowsState(JobState.Blocked),
             OperationStage.Dead => filter.AllowsState(JobState.Dead),
+            OperationStage.Finished when filter.HasUnreadMessages => false,
             OperationStage.Finished or OperationStage.KeptEvents => filter.AllowsState(JobState.Succeeded)
                 || filter.AllowsState(JobState.Cancelled),
             OperationStage.Leased => filter.AllowsState(JobState.Leased),

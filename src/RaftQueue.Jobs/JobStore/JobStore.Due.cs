@@ -70,7 +70,9 @@ public sealed partial class JobStore
                 _entry.Wake(limited);
                 break;
             case TimerKind.Groups:
-                _states.Groups.AdmitNext(_queues.At((uint)timer.Value), timer);
+                QueueState grouped = _queues.At((uint)timer.Value);
+                if (!_current.TryReleaseHeldGroup(grouped))
+                    _states.Groups.AdmitNext(grouped, timer);
                 break;
             case TimerKind.Dependents:
                 _dependencyChanges.NotifyNext(timer);
@@ -105,7 +107,7 @@ public sealed partial class JobStore
                     _lifecycle.ExpireJob(queue, slot, ref job);
                 break;
             case TimerKind.Retention:
-                _lifecycle.Evict(queue, slot, ref job);
+                _lifecycle.EndRetention(queue, slot, ref job);
                 break;
             default:
                 Invariant.Broken("every timer has a known kind");

@@ -64,7 +64,7 @@ public sealed partial class JobStore : IDisposable
         _states = new StateChanges(_state);
         _limits = new QueueLimits(_state);
         _lifecycle = new JobLifecycle(_state, _states, _limits, OnJobEnded);
-        _views = new ViewWriter(_state, _states.Limited);
+        _views = new ViewWriter(_state, _states.Limited, _states.Lines);
         _readAhead = new ReadAhead(_state);
         _current = new CurrentJobs(_state, _states, _lifecycle, _readAhead);
         _dependents = new Dependents(_state, _current);
@@ -76,10 +76,10 @@ public sealed partial class JobStore : IDisposable
         _moved = new MovedJobs(_state, _states, _lifecycle, _enqueues, _views);
         _shardMessages = new ShardMessages(_state, _current, _deadLetters, _moved, _dependents.Subscriptions);
         _followUps = new FollowUps(_state, _enqueues, _current, _dependents);
-        var waitRules = new WaitRules(_state, _enqueues, _current, _dependents);
+        var waitRules = new WaitRules(_state, _enqueues.Keys, _states.Lines, _dependents);
         _verbs = new LeaseVerbs(_state, _states, _lifecycle, _current, _followUps, _dependents, waitRules);
         _externalJobs = new ExternalJobs(_state, _lifecycle, _current, _views);
-        _messageSends = new MessageSends(_state, _lifecycle, _current);
+        _messageSends = new MessageSends(_state, _states.Lines, _lifecycle, _current);
         _bulk = new BulkOperations(_state, _lifecycle, _current, _jobCommands, _moved, _readAhead);
         _queueCommands = new QueueCommands(_state, _states, _limits, _lifecycle, _bulk, _views);
         _recurring = new RecurringJobs(_state, _enqueues);

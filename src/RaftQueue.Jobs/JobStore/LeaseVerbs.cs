@@ -108,15 +108,30 @@ internal sealed class LeaseVerbs(
     {
         if (!TryEnd(item.Lease, LeaseEnd.Ack, item.FollowUps, writer, out JobRecord job, out QueueState queue))
             return;
-        Tally? tally = lifecycle.EndAttempt(queue, ref job, LeaseEnd.Ack, AttemptOutcome.Succeeded, default);
+        if (item.UnlessCancelled && job.Has(JobFlags.CancelRequested) && _state.Gates.HasYieldingAcks)
+        {
+            lifecycle.EndAttempt(queue, ref job, LeaseEnd.Ack, AttemptOutcome.Cancelled, default);
+            _logs.Append(job, item.Logs, endsLease: true);
+            lifecycle.TryFinishCancelled(queue, item.Lease.Slot, ref job);
+        }
+        else
+        {
+            Succeed(queue, ref job, LeaseEnd.Ack, item);
+        }
+
+        followUps.Enqueue(item.FollowUps, item.Lease, writer);
+    }
+
+    private void Succeed(QueueState queue, ref JobRecord job, LeaseEnd end, scoped in AckItem item)
+    {
+        Tally? tally = lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Succeeded, default);
         _logs.Append(job, item.Logs, endsLease: true);
         if (_state.Gates.WarnsOfUnreadMessages)
-            _unread.Warn(job);
+            _unread.Record(ref job);
         _resumeStates.EndRun();
         _jobs.Run.SetResult(item.Result);
         lifecycle.CountSuccess(queue, tally);
         lifecycle.Finish(queue, item.Lease.Slot, ref job, JobState.Succeeded, JobReason.None, runLoaded: true);
-        followUps.Enqueue(item.FollowUps, item.Lease, writer);
     }
 
     private void Nack(scoped in NackItem item, in MessagePackWriter writer)
@@ -291,6 +306,14 @@ internal sealed class LeaseVerbs(
     {
         if (!TryEnd(item.Lease, LeaseEnd.Reschedule, item.FollowUps, writer, out JobRecord job, out QueueState queue))
             return;
+        // The successor takes the place of the next run, as it would have a moment later. It could otherwise wait forever.
+        if (!job.Has(JobFlags.CancelRequested) && states.Lines.SuccessorOf(job) is not null)
+        {
+            Succeed(queue, ref job, LeaseEnd.Reschedule, new AckItem { Lease = item.Lease, Logs = item.Logs });
+            followUps.Enqueue(item.FollowUps, item.Lease, writer);
+            return;
+        }
+
         lifecycle.EndAttempt(queue, ref job, LeaseEnd.Reschedule, AttemptOutcome.Rescheduled, default);
         _logs.Append(job, item.Logs, endsLease: true);
         _resumeStates.EndRun();
@@ -340,6 +363,9 @@ internal sealed class LeaseVerbs(
         job.Time = 0L; // The end of the lease is no longer needed, and a zero takes no space in a packed record.
         lifecycle.SaveRun(ref job, district);
         states.Groups.LeaveGroup(queue, slot, ref job);
+        // The job is waiting again, so the next version must replace it instead of waiting for its next run.
+        if (job.IsReplacement && job.Has(JobFlags.KeyUntilLeased))
+            states.Lines.TryRetakeKey(slot, ref job);
         states.ArmExpiry(slot, ref job, expireAfterMs);
         states.Wait(queue, slot, ref job, retry: false);
     }

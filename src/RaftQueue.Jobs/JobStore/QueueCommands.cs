@@ -29,6 +29,8 @@ internal sealed class QueueCommands(
             return ResultCode.InvalidCommand;
         if (!QueueSettings.TryParse(merged.WrittenSpan, out QueueSettings parsed))
             return ResultCode.InvalidCommand;
+        if (parsed.HasOnDead && !_state.Gates.HoldsGroupsAtDeadJobs)
+            return ResultCode.InvalidCommand;
         if (queue is not null && _state.Caller.KeepsHeaders && DefaultHeaders.Find(command.Settings).IsEmpty)
             KeepHeaders(queue, merged);
         if (merged.Length > JobLimits.MaxSettingsBytes)
@@ -85,7 +87,7 @@ internal sealed class QueueCommands(
             return ResultCode.WrongState;
         if (_operations.IsFull)
             return ResultCode.OperationsFull;
-        queue.Record.Paused = false;
+        (queue.Record.Paused, queue.Record.IsPermanent) = (false, false);
         PutSettings(queue, default, default);
         bulk.BeginPurge(CommandType.DeleteQueue, queue);
         _entry.ReportBacklog(queue, 0);

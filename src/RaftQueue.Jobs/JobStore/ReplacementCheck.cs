@@ -6,10 +6,9 @@ namespace RaftQueue.Jobs;
 /// Finds the replacements in one list of new jobs that a waiting holder cannot accept, before any job of the list is enqueued.
 /// Earlier jobs of the list count, because they can take a key, add dependencies to its holder, or depend on it.
 /// </summary>
-internal sealed class ReplacementCheck(ShardState state, Enqueues enqueues, CurrentJobs current, Dependents dependents)
-    : JobStorePart(state)
+internal sealed class ReplacementCheck(ShardState state, NewJobKeys keys, Dependents dependents) : JobStorePart(state)
 {
-    private readonly Dictionary<(string Queue, string Key), PlannedJob> _holders = [];
+    private readonly Dictionary<(string Queue, string Key, string Type), PlannedJob> _holders = [];
     private readonly List<JobId> _earlier = []; // A job that does not exist yet has slot 0 and an unused sequence.
     private readonly HashSet<JobId> _awaited = [];
 
@@ -36,9 +35,15 @@ internal sealed class ReplacementCheck(ShardState state, Enqueues enqueues, Curr
     public bool TryAdd(ReadOnlySpan<byte> queueName, scoped in JobSpec spec, long freed, out long holderSlot)
     {
         QueueState? queue = _queues.Find(queueName);
-        ReadOnlySpan<byte> key = enqueues.KeyOf(queue, spec);
-        (string, string) name = (Encoding.Latin1.GetString(queueName), Encoding.Latin1.GetString(key));
-        PlannedJob? holder = _holders.GetValueOrDefault(name) ?? FindStored(queue, key, freed);
+        JobKey key = keys.Of(queue, spec);
+        (string, string, string) name = (
+            Encoding.Latin1.GetString(queueName),
+            Encoding.Latin1.GetString(key.Text),
+            Encoding.Latin1.GetString(key.Type)
+        );
+        PlannedJob? holder = _holders.GetValueOrDefault(name) ?? FindStored(queue, spec, freed);
+        if (holder is { Id.Slot: not 0 } && keys.Succeeds(spec, holder.Id.Slot))
+            holder = null;
         holderSlot = holder?.Id.Slot ?? 0;
         var id = new JobId(ulong.MaxValue - (ulong)_earlier.Count, _state.Shard, 0);
         PlannedJob job = holder ?? new(id, !spec.IsExternal && !spec.IsDead);
@@ -55,9 +60,9 @@ internal sealed class ReplacementCheck(ShardState state, Enqueues enqueues, Curr
     private static bool KeepsKey(scoped in JobSpec spec) =>
         spec is { UniqueKey.IsEmpty: false, UniqueUntil: UniqueUntil.Window } ? spec.UniqueWindowMs > 0 : !spec.IsDead;
 
-    private PlannedJob? FindStored(QueueState? queue, ReadOnlySpan<byte> key, long freed)
+    private PlannedJob? FindStored(QueueState? queue, scoped in JobSpec spec, long freed)
     {
-        long slot = queue is null || key.IsEmpty ? 0 : current.FindHolder(queue, key);
+        long slot = keys.FindHolder(queue, spec);
         if (slot == 0 || slot == freed)
             return null;
         JobRecord job = _jobs.Load(slot);

@@ -51,7 +51,8 @@ internal sealed class Replacements(ShardState state, StateChanges states, JobLif
 
         long runAt = DueTime(job, spec);
         bool isBlocked = dependsOn is not null && _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None;
-        bool keepsPosition = runAt <= _entry.Now && !isBlocked;
+        job.IsReplacement |= spec.IsVersion && _state.Gates.RunsLatestVersionLast && KeyLines.MayHaveLine(job);
+        bool keepsPosition = runAt <= _entry.Now && !isBlocked && !states.Lines.MustWait(job);
         long turn = keepsPosition && job is { State: JobState.Blocked, IsAwaiting: false } ? job.Previous : 0L;
         long blockedSinceMs = job.Next;
         // If each replacement sent the job to the back, it would never start while they arrive faster than the queue advances.
@@ -60,6 +61,7 @@ internal sealed class Replacements(ShardState state, StateChanges states, JobLif
             _operations.BeforeChange(slot, job);
         else
             states.Leave(queue, slot, ref job);
+        job.KeepsPlace &= runAt <= _entry.Now;
         if (job.Attempt == 0 && !keepsPosition && !_jobs.HasWaits(job))
             states.Groups.LeaveGroup(queue, slot, ref job);
         states.DisarmExpiry(slot, ref job);

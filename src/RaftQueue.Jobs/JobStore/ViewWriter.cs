@@ -4,7 +4,7 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>Encodes jobs and queues in the format that <see cref="JobView"/> and <see cref="QueueView"/> read.</summary>
-internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobStorePart(state)
+internal sealed class ViewWriter(ShardState state, LimitedJobs limited, KeyLines lines) : JobStorePart(state)
 {
     private readonly ScratchBuffer _payload = new();
 
@@ -77,9 +77,19 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
             writer.WriteString(rare.CompletedBy);
         if (record.BeginOptional(_jobs.Run.Failures(job) != 0))
             writer.WriteInt64(_jobs.Run.Failures(job));
+        WriteWaits(ref record, writer, job);
+    }
+
+    private void WriteWaits(scoped ref RecordWriter record, in MessagePackWriter writer, in JobRecord job)
+    {
         MessagePosition? awaited = job.WaitsToRun ? _state.Mailboxes.Find(job)?.Awaited : null;
         if (record.BeginOptional(awaited is not null))
             awaited!.Write(writer);
+        JobIdEncoding.WriteOptional(ref record, writer, job.AwaitsPredecessor ? lines.PredecessorOf(job) : null);
+        if (record.BeginOptional(job.HoldsGroup))
+            writer.WriteBool(true);
+        if (record.BeginOptional(job.HasUnreadMessages))
+            writer.WriteInt64(_state.Mailboxes.Find(job)!.UnreadCount);
     }
 
     /// <summary>
@@ -100,6 +110,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
 
     private static JobReason ReasonOf(in JobRecord job, bool isHeldBack) =>
         job.AwaitsDependencies ? JobReason.Dependency
+        : job.AwaitsPredecessor ? JobReason.Predecessor
         : isHeldBack ? JobReason.Limit
         : job.Reason;
 
@@ -193,6 +204,10 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         long longestWaiting = queue.Count(JobState.Blocked) == 0 ? 0 : queue.Groups.LongestWaiting;
         if (record.BeginOptional(longestWaiting != 0))
             writer.WriteInt64(_jobs.Load(longestWaiting).Next);
+        if (record.BeginOptional(queue.Record.HeldGroups != 0))
+            writer.WriteInt64(queue.Record.HeldGroups);
+        if (record.BeginOptional(queue.Record.JobsWithUnreadMessages != 0))
+            writer.WriteInt64(queue.Record.JobsWithUnreadMessages);
     }
 
     /// <summary>

@@ -51,10 +51,10 @@ internal sealed class GroupSequences(ShardState state, JobGroups groups) : JobSt
     /// <summary>Returns the slot of the job that may follow the last job of a sequence, or 0.</summary>
     public long SuccessorOf(QueueState queue, in JobRecord last)
     {
-        long slot = queue.Groups.FirstWaiting(groups.GroupOf(last));
-        if (slot == 0)
+        long slot = groups.NextWaiting(queue, groups.GroupOf(last));
+        // The positions of members are compared by turn, which says nothing about a job that keeps its place.
+        if (slot == 0 || _jobs.Load(slot) is not { KeepsPlace: false } next)
             return 0;
-        JobRecord next = _jobs.Load(slot);
         byte[] type = TypeOf(last).ToArray();
         return next.RunAt <= _entry.Now && MayShareCall(next, next.Attempt) && TypeOf(next).SequenceEqual(type) ? slot : 0;
     }

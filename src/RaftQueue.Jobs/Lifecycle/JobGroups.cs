@@ -46,7 +46,7 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
         if (!job.Has(JobFlags.Grouped) || job.Has(JobFlags.HasGroupSlot))
             return true;
         long group = GroupOf(job);
-        if (IsOpen(queue, group))
+        if (IsOpen(queue, group) || (job.KeepsPlace && states.Places.TryGoAhead(queue, group, job)))
         {
             AcquireGroupSlot(queue, group, slot, ref job);
             return true;
@@ -60,12 +60,28 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     public void WaitForTurn(QueueState queue, long slot, ref JobRecord job, long turn, long sinceMs)
     {
         (job.Previous, job.Next) = (turn, sinceMs);
-        queue.Groups.Wait(GroupOf(job), turn, slot);
+        long group = GroupOf(job);
+        queue.Groups.Wait(group, turn, slot);
+        if (job.KeepsPlace)
+            queue.PlaceKeepers.Add(group, job.Sequence, slot);
         job.State = JobState.Blocked;
         states.Enter(queue, slot, job);
         _queues.MarkDirty(queue);
         _jobs.Save(slot, job);
     }
+
+    /// <summary>Undoes <see cref="WaitForTurn"/>, except for the job's state and its counters.</summary>
+    public void StopWaiting(QueueState queue, long slot, ref JobRecord job)
+    {
+        long group = GroupOf(job);
+        queue.Groups.StopWaiting(group, job.Previous, slot);
+        if (job.KeepsPlace)
+            queue.PlaceKeepers.Remove(group, job.Sequence, slot);
+        (job.Previous, job.Next) = (0L, 0L);
+    }
+
+    /// <inheritdoc cref="GroupPlaces.NextWaiting"/>
+    public long NextWaiting(QueueState queue, long group) => states.Places.NextWaiting(queue, group);
 
     /// <summary>
     /// Returns whether another job of the group may start: the group is below its concurrency limit, and none of its jobs is
@@ -129,7 +145,7 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     /// </summary>
     public bool TryAdmitNext(QueueState queue, long group)
     {
-        long slot = queue.Groups.FirstWaiting(group);
+        long slot = NextWaiting(queue, group);
         if (slot == 0 || !queue.Groups.HasCapacity(group, queue.Settings.GroupConcurrency))
             return false;
         JobRecord job = _jobs.Load(slot);
@@ -138,12 +154,13 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     }
 
     /// <summary>
-    /// If a settings change has raised <c>groupConcurrency</c>, sets a timer that unblocks the jobs that are waiting for their
-    /// group.
+    /// If a settings change has raised <c>groupConcurrency</c> or ended <c>onDead: hold</c>, sets a timer that unblocks the jobs
+    /// that are waiting for their group.
     /// </summary>
     public void ScheduleAdmission(QueueState queue, int previousConcurrency)
     {
-        if (queue.Settings.GroupConcurrency <= previousConcurrency)
+        bool releasesGroups = queue.Record.HeldGroups > 0 && !queue.Settings.HoldsGroupsAtDead;
+        if (queue.Settings.GroupConcurrency <= previousConcurrency && !releasesGroups)
             return;
         queue.Record.AdmittedThrough = 0;
         if (queue.Record.IsAdmitting)

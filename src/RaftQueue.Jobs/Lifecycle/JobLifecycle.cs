@@ -41,6 +41,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
             JobGroups.AcquireGroupSlot(queue, _groups.GroupOf(job), slot, ref job);
         job.State = JobState.Leased;
         job.Set(JobFlags.Started);
+        job.KeepsPlace = false;
         if (job.Attempt < uint.MaxValue)
             job.Attempt++;
         job.Version++;
@@ -53,7 +54,11 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         job.Time = _entry.Now + Math.Min(leaseMs, rare.TimeoutMs ?? long.MaxValue);
         _timers.Insert(TimerKind.LeaseEnd, job.Time, job.Sequence, slot);
         if (job.Has(JobFlags.HoldsKey) && job.Has(JobFlags.KeyUntilLeased))
-            ReleaseKey(slot, ref job);
+        {
+            _keys.Release(slot, ref job);
+            _states.Lines.Join(slot, job);
+        }
+
         _jobs.Run.Load(job.Run);
         _jobs.Run.Begin(job.Attempt, worker, _entry.Now, leaseKey);
         _jobs.Run.ExpiresAt = expiresAt;
@@ -126,7 +131,10 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     {
         _states.Leave(queue, slot, ref job);
         StateChanges.StopAwaiting(ref job);
-        _groups.LeaveGroup(queue, slot, ref job);
+        job.KeepsPlace = false;
+        _states.Lines.Leave(slot, ref job);
+        if (state != JobState.Dead || !GroupPlaces.TryHold(queue, slot, ref job, reason))
+            _groups.LeaveGroup(queue, slot, ref job);
         _states.DisarmExpiry(slot, ref job);
         _state.Mailboxes.StopAwaiting(job);
         if (!runLoaded)
@@ -141,52 +149,29 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
             DependencyError.RecordFailure(_state, record, job, reason);
         _state.Dependencies.JobFinished(job.Sequence, state, _jobs.Run.Result, _entry.Now);
         if (job.Has(JobFlags.HoldsKey) && !job.Has(JobFlags.KeyUntilWindow))
-            ReleaseKey(slot, ref job);
+            _keys.Release(slot, ref job);
         RareFields rare = _jobs.Rare(job);
         if (state == JobState.Dead)
             TallyOf(queue, rare)?.Add(Measure.Dead);
         bool isKeptAsDead = state == JobState.Dead || job.WasCreatedCancelled;
-        job.Time =
-            _entry.Now
-            + (
-                isKeptAsDead ? rare.KeepDeadMs ?? _state.Settings.DefaultKeepDeadMs : rare.KeepMs ?? _state.Settings.DefaultKeepMs
-            );
+        job.Time = _entry.Now + _state.Retention.PeriodMs(job, rare, isKeptAsDead);
         if (rare is { IsExternal: true, WindowEndMs: { } windowEndMs })
             job.Time = Math.Max(job.Time, windowEndMs);
-        _timers.Insert(TimerKind.Retention, job.Time, job.Sequence, slot);
         // A dead job is retained much longer than the other jobs in its page. Move its data elsewhere, so that it does not keep
         // an otherwise empty page allocated.
-        if (isKeptAsDead)
+        if (isKeptAsDead || job.HasUnreadMessages)
             _jobs.Move(slot, ref job, _state.DistrictOf(job.Time), isPacked: false);
         job.State = state;
         job.Reason = reason;
-        if (state == JobState.Succeeded)
+        if (JobHistory.IsHistory(job))
             _state.History.Add(queue, job);
-        AddToFinished(queue, slot, ref job);
-        _states.Enter(queue, slot, job);
+        _states.EnterFinished(queue, slot, ref job);
         _jobs.Save(slot, job);
         _entry.Output.Finished.Add(new JobId(job.Sequence, _state.Shard, slot));
         ended(queue, slot, ref job);
         if (_finishedIn is { } other && other != queue)
             ScheduleTrim(other);
         _finishedIn = queue;
-    }
-
-    private void AddToFinished(QueueState queue, long slot, ref JobRecord job)
-    {
-        if (job.State == JobState.Dead)
-        {
-            _jobs.PushBack(ref queue.Record.Dead, slot, ref job);
-        }
-        else if (job.WasCreatedCancelled || _jobs.IsExternalWithWindow(job))
-        {
-            _jobs.PushBack(ref queue.Record.KeptEvents, slot, ref job);
-            queue.Record.KeptEventCount++;
-        }
-        else
-        {
-            _jobs.PushBack(ref queue.Record.Finished, slot, ref job);
-        }
     }
 
     /// <summary>
@@ -198,6 +183,12 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     {
         if (!job.IsCancellable || (job.State == JobState.Leased && job.Has(JobFlags.CancelRequested)))
             return false;
+        if (job.HoldsGroup)
+        {
+            CancelDead(queue, slot, ref job);
+            return true;
+        }
+
         if (job.State is not (JobState.Leased or JobState.Cancelled))
         {
             Finish(queue, slot, ref job, JobState.Cancelled, JobReason.None, runLoaded: false);
@@ -382,6 +373,13 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     public void ExpireJob(QueueState queue, long slot, ref JobRecord job) =>
         Finish(queue, slot, ref job, JobState.Dead, JobReason.Expired, runLoaded: false);
 
+    /// <summary>Removes a finished job whose retention period has ended, unless it must stay.</summary>
+    public void EndRetention(QueueState queue, long slot, ref JobRecord job)
+    {
+        if (!_state.Retention.TryKeep(slot, ref job))
+            Evict(queue, slot, ref job);
+    }
+
     /// <summary>
     /// Removes a finished job, so that readers no longer see it. If the job still holds a unique key, its record is kept until
     /// the key is released.
@@ -393,6 +391,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _state.Successors.Remove(slot, job);
         if (!_state.Dependencies.IsEmpty)
         {
+            _entry.Work.AddCopied(_state.Dependencies.CopyResult(job));
             _state.Dependencies.JobLost(job.Sequence, _entry.Now);
             _state.Unlink(slot, job);
         }
@@ -400,10 +399,12 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _states.Leave(queue, slot, ref job);
         _states.PublishRemoval(queue, slot, job);
         _state.Mailboxes.Delete(job);
+        if (!job.State.IsFinished())
+            _states.Lines.Leave(slot, ref job);
         _groups.LeaveGroup(queue, slot, ref job);
         if (!job.Has(JobFlags.HoldsKey))
         {
-            Free(slot, job);
+            Free(slot, ref job);
             return;
         }
 
@@ -428,7 +429,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
             _entry.Output.Finished.Add(new JobId(job.Sequence, _state.Shard, slot));
         _states.DisarmExpiry(slot, ref job);
         if (job.Has(JobFlags.HoldsKey) && !job.Has(JobFlags.KeyUntilWindow))
-            ReleaseKey(slot, ref job);
+            _keys.Release(slot, ref job);
         Evict(queue, slot, ref job);
     }
 
@@ -462,25 +463,10 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _finishedIn = queue;
     }
 
-    /// <summary>Releases the job's unique key. The caller must save the job.</summary>
-    public void ReleaseKey(long slot, ref JobRecord job)
-    {
-        ReadOnlySpan<byte> key = _jobs.Rare(job).UniqueKey;
-        _keys.Release(job.Queue, key, slot);
-        job.Clear(JobFlags.HoldsKey);
-        RememberKey(slot, ref job, key);
-    }
-
-    public void RememberKey(long slot, ref JobRecord job, ReadOnlySpan<byte> key)
-    {
-        _keys.AddFormerHolder(job.Queue, key, slot);
-        job.Set(JobFlags.HadKey);
-    }
-
-    public void Free(long slot, in JobRecord job)
+    private void Free(long slot, ref JobRecord job)
     {
         if (job.Has(JobFlags.HadKey))
-            _keys.RemoveFormerHolder(job.Queue, _jobs.Rare(job).UniqueKey, slot);
+            _keys.Forget(slot, ref job, _jobs.Rare(job).UniqueKey);
         _jobs.Free(slot, job);
     }
 
@@ -493,14 +479,14 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         JobRecord job = _jobs.Load(slot);
         long end = _jobs.Rare(job).WindowEndMs ?? 0;
         _timers.Remove(TimerKind.UniqueWindow, end, job.Sequence, slot);
-        ReleaseKey(slot, ref job);
+        _keys.Release(slot, ref job);
         if (!job.Has(JobFlags.Ghost))
         {
             _jobs.Save(slot, job);
             return;
         }
 
-        Free(slot, job);
+        Free(slot, ref job);
         QueueState queue = _queues.At(job.Queue);
         queue.Record.HeldKeys--;
         _queues.MarkDirty(queue);
@@ -558,16 +544,24 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     )
     {
         _states.Leave(queue, slot, ref job);
-        job.Time = retainUntil;
-        _timers.Insert(TimerKind.Retention, retainUntil, job.Sequence, slot);
+        if (job.HoldsGroup)
+            _groups.LeaveGroup(queue, slot, ref job);
+        job.Time = retainUntil == JobRecord.Indefinitely ? _entry.Now + _state.Settings.DefaultKeepDeadMs : retainUntil;
         job.State = state;
         job.Version++;
-        AddToFinished(queue, slot, ref job);
-        _states.Enter(queue, slot, job);
+        _states.EnterFinished(queue, slot, ref job);
         RareFields rare = _jobs.Rare(job);
         rare.MovedTo = movedTo;
         _jobs.SetRare(ref job, rare, _jobs.DistrictOf(slot));
         _jobs.Save(slot, job);
+    }
+
+    /// <summary>Lets a group continue past a dead job, which is then treated as if it had just died.</summary>
+    public void ReleaseHeldGroup(QueueState queue, long slot, ref JobRecord job)
+    {
+        Retain(queue, slot, ref job, JobState.Dead, job.Time == JobRecord.Indefinitely ? _entry.Now : job.Time, movedTo: default);
+        ended(queue, slot, ref job);
+        _finishedIn = queue;
     }
 
     /// <summary>Cancels a dead job, so that neither a redrive, a dependency nor a late ack revives it.</summary>

@@ -13,6 +13,8 @@ internal sealed class StateChanges : JobStorePart
     {
         Groups = new JobGroups(state, this);
         Sequences = new GroupSequences(state, Groups);
+        Places = new GroupPlaces(state, this);
+        Lines = new KeyLines(state, this);
         Limited = new LimitedJobs(state);
         Turns = new GroupTurns(state, Limited);
     }
@@ -20,6 +22,10 @@ internal sealed class StateChanges : JobStorePart
     public JobGroups Groups { get; }
 
     public GroupSequences Sequences { get; }
+
+    public GroupPlaces Places { get; }
+
+    public KeyLines Lines { get; }
 
     public LimitedJobs Limited { get; }
 
@@ -58,24 +64,15 @@ internal sealed class StateChanges : JobStorePart
                 if (queue.Settings.Concurrency is not null)
                     _entry.Wake(queue);
                 break;
-            case JobState.Dead:
-                _timers.Remove(TimerKind.Retention, job.Time, job.Sequence, slot);
-                LeaveList(ref queue.Record.Dead, slot, ref job);
-                break;
-            case JobState.Succeeded or JobState.Cancelled:
-                _timers.Remove(TimerKind.Retention, job.Time, job.Sequence, slot);
-                _state.History.Remove(queue, slot, job);
-                bool isKeptEvent = job.WasCreatedCancelled || _jobs.IsExternalWithWindow(job);
-                LeaveList(ref isKeptEvent ? ref queue.Record.KeptEvents : ref queue.Record.Finished, slot, ref job);
-                if (isKeptEvent)
-                    queue.Record.KeptEventCount--;
+            case JobState.Dead or JobState.Succeeded or JobState.Cancelled:
+                LeaveFinished(queue, slot, ref job);
                 break;
             case JobState.Blocked when job.IsAwaiting:
                 LeaveList(ref queue.Record.Dependent, slot, ref job);
+                job.AwaitsPredecessor = false;
                 break;
             default:
-                queue.Groups.StopWaiting(Groups.GroupOf(job), job.Previous, slot);
-                (job.Previous, job.Next) = (0L, 0L);
+                Groups.StopWaiting(queue, slot, ref job);
                 break;
         }
 
@@ -83,6 +80,40 @@ internal sealed class StateChanges : JobStorePart
         _state.Root.CountJobs(job.State, -1);
         _previousState = job.State;
         _queues.MarkDirty(queue);
+    }
+
+    /// <summary>Adds a job that has its final state and the end of its retention to its list, and counts it.</summary>
+    public void EnterFinished(QueueState queue, long slot, ref JobRecord job)
+    {
+        _state.Retention.Begin(slot, job);
+        if (job.HoldsGroup)
+            Places.AddDeadHolder(queue, slot, job);
+        _jobs.PushBack(ref CountFinished(queue, job, 1), slot, ref job);
+        Enter(queue, slot, job);
+    }
+
+    private void LeaveFinished(QueueState queue, long slot, ref JobRecord job)
+    {
+        _state.Retention.End(slot, job);
+        if (job.HoldsGroup)
+            Places.RemoveDeadHolder(queue, slot, job);
+        if (job.State != JobState.Dead)
+            _state.History.Remove(queue, slot, job);
+        LeaveList(ref CountFinished(queue, job, -1), slot, ref job);
+        job.HasUnreadMessages = false;
+    }
+
+    /// <summary>Changes the counters of a finished job's kind, and returns the list to which it belongs.</summary>
+    private ref JobList CountFinished(QueueState queue, in JobRecord job, int change)
+    {
+        if (job.State == JobState.Dead)
+            return ref queue.Record.Dead;
+        if (job.HasUnreadMessages)
+            queue.Record.JobsWithUnreadMessages += change;
+        else if (!job.WasCreatedCancelled && !_jobs.IsExternalWithWindow(job))
+            return ref queue.Record.Finished;
+        queue.Record.KeptEventCount += change;
+        return ref queue.Record.KeptEvents;
     }
 
     /// <summary>Counts the job in its new state and publishes the transition.</summary>
@@ -122,14 +153,23 @@ internal sealed class StateChanges : JobStorePart
 
     /// <summary>
     /// Schedules the job for <see cref="JobRecord.RunAt"/>. A job that is already due becomes ready immediately, unless it is a
-    /// retry or would overtake due jobs that have not been made ready yet. A job that awaits dependencies or an event stays
-    /// blocked.
+    /// retry or would overtake due jobs that have not been made ready yet. A job that awaits dependencies, an event or a
+    /// predecessor is blocked.
     /// </summary>
     public void Wait(QueueState queue, long slot, ref JobRecord job, bool retry)
     {
         if (job.IsAwaiting)
         {
             Await(queue, slot, ref job, job.AwaitsEvent);
+            return;
+        }
+
+        if (Lines.MustWait(job))
+        {
+            Groups.LeaveGroup(queue, slot, ref job);
+            job.Clear(JobFlags.Returned);
+            job.AwaitsPredecessor = true;
+            Block(queue, slot, ref job);
             return;
         }
 
@@ -162,8 +202,13 @@ internal sealed class StateChanges : JobStorePart
     {
         if (!job.Has(JobFlags.HasGroupSlot))
             Groups.LeaveGroup(queue, slot, ref job); // Only a slot lets the member of a sequence keep its position meanwhile.
-        job.State = JobState.Blocked;
         job.Reason = isExternal ? JobReason.External : JobReason.AwaitsDependencies;
+        Block(queue, slot, ref job);
+    }
+
+    private void Block(QueueState queue, long slot, ref JobRecord job)
+    {
+        job.State = JobState.Blocked;
         _jobs.PushBack(ref queue.Record.Dependent, slot, ref job);
         Enter(queue, slot, job);
         _jobs.Save(slot, job);
@@ -183,9 +228,22 @@ internal sealed class StateChanges : JobStorePart
         Await(queue, slot, ref job);
     }
 
-    /// <summary>Unblocks a job whose dependencies are all met.</summary>
+    /// <summary>Blocks a replacement that has not started, because an earlier job with its key has been retried.</summary>
+    public void AwaitPredecessorAgain(long slot)
+    {
+        JobRecord job = _jobs.Load(slot);
+        if (job.IsAwaiting)
+            return;
+        QueueState queue = _queues.At(job.Queue);
+        Leave(queue, slot, ref job);
+        job.Version++;
+        Wait(queue, slot, ref job, retry: false);
+    }
+
+    /// <summary>Unblocks a job whose dependencies are met or whose predecessor ends, perhaps during that job's change.</summary>
     public void Unblock(QueueState queue, long slot, ref JobRecord job)
     {
+        JobState? left = _previousState;
         Leave(queue, slot, ref job);
         StopAwaiting(ref job);
         // Move a past due time up to now, so that the time the job spent waiting for its dependencies does not count as time
@@ -193,6 +251,7 @@ internal sealed class StateChanges : JobStorePart
         job.RunAt = Math.Max(job.RunAt, _entry.Now);
         job.Version++;
         Wait(queue, slot, ref job, retry: false);
+        _previousState = left;
     }
 
     public static void StopAwaiting(ref JobRecord job)
@@ -247,6 +306,20 @@ internal sealed class StateChanges : JobStorePart
             Wait(queue, slot, ref job, retry: isDelayedMember && job.Attempt > 0);
         else
             MakeReady(queue, slot, ref job);
+        _previousState = left;
+    }
+
+    /// <summary>Takes the slot from a job that has not started, during the change of the earlier job that needs it.</summary>
+    public void Displace(QueueState queue, long group, long slot)
+    {
+        JobState? left = _previousState;
+        JobRecord job = _jobs.Load(slot);
+        Leave(queue, slot, ref job);
+        JobGroups.ReleaseGroupSlot(queue, group, slot, ref job);
+        job.Clear(JobFlags.Returned);
+        job.KeepsPlace = true;
+        job.Version++;
+        Groups.WaitForTurn(queue, slot, ref job, State.Groups.FirstTurn, _entry.Now);
         _previousState = left;
     }
 

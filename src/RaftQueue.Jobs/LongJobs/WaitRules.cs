@@ -9,8 +9,7 @@ namespace RaftQueue.Jobs;
 /// need a group that the job, or an ancestor that waits for it, holds until they have finished.
 /// </summary>
 /// <remarks>Whether a job in another shard is external is checked by the node that received the request.</remarks>
-internal sealed class WaitRules(ShardState state, Enqueues enqueues, CurrentJobs current, Dependents dependents)
-    : JobStorePart(state)
+internal sealed class WaitRules(ShardState state, NewJobKeys keys, KeyLines lines, Dependents dependents) : JobStorePart(state)
 {
     /// <summary>Checks a release with dependencies.</summary>
     /// <param name="queue">The queue of the job that is released.</param>
@@ -129,12 +128,16 @@ internal sealed class WaitRules(ShardState state, Enqueues enqueues, CurrentJobs
     private bool DuplicatesOrdinaryJob(scoped in FollowUp followUp, Dictionary<ulong, bool> newKeys)
     {
         QueueState? queue = _queues.Find(followUp.Queue);
-        byte[] key = enqueues.KeyOf(queue, followUp.Job).ToArray();
-        if (key.Length == 0)
+        JobKey key = keys.Of(queue, followUp.Job);
+        if (key.IsEmpty)
             return false;
-        if (queue is not null && current.FindHolder(queue, key) is not 0 and var holder)
+        long holder = keys.FindHolder(queue, followUp.Job);
+        // A replacement would wait for the jobs that had its key, which may include the released job or an ancestor.
+        if (queue is not null && keys.IsVersion(followUp.Job) && lines.HasFormerHolders(queue, key.Text))
+            return true;
+        if (holder != 0)
             return !_jobs.Rare(_jobs.Load(holder)).IsExternal;
-        ulong hash = SplitMix64.Mix(StableHash.Hash64(followUp.Queue)) ^ StableHash.Hash64(key);
+        ulong hash = SplitMix64.Mix(StableHash.Hash64(followUp.Queue)) ^ key.Hash64();
         return !newKeys.TryAdd(hash, followUp.Job.IsExternal) && !newKeys[hash];
     }
 }

@@ -6,8 +6,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// The decoded directory of one job's messages: <c>[ entries, droppedEntries ; awaited ]</c>. Each message is a separate blob, so
-/// that a new one does not rewrite the others.
+/// The decoded directory of one job's messages: <c>[ entries, droppedEntries ; awaited, unreadCount ]</c>. Each message is a
+/// separate blob, so that a new one does not rewrite the others.
 /// </summary>
 internal sealed class Mailbox
 {
@@ -22,6 +22,9 @@ internal sealed class Mailbox
     /// <summary>The message for which the job was released. It is cleared when the job is leased or finishes.</summary>
     public MessagePosition? Awaited { get; set; }
 
+    /// <summary>How many messages were unread when the job succeeded. See <see cref="JobRecord.HasUnreadMessages"/>.</summary>
+    public int UnreadCount { get; set; }
+
     public bool IsEmpty => Entries.Count == 0 && Dropped.Count == 0 && Awaited is null;
 
     public int CountOf(ulong nameHash) => Entries.Count(entry => entry.NameHash == nameHash);
@@ -34,13 +37,15 @@ internal sealed class Mailbox
     {
         var reader = new MessagePackReader(encoded);
         MessagePosition? awaited = null;
+        int unreadCount = 0;
         bool isValid =
             reader.TryReadRecordHeader(RequiredFields, out int rest)
             & reader.TryReadBinary(out ReadOnlySpan<byte> entries)
             & reader.TryReadBinary(out ReadOnlySpan<byte> dropped)
-            & (reader.TryReadAbsent(ref rest) || MessagePosition.TryRead(ref reader, out awaited));
+            & (reader.TryReadAbsent(ref rest) || MessagePosition.TryRead(ref reader, out awaited))
+            & (reader.TryReadAbsent(ref rest) || reader.TryReadInt32(out unreadCount));
         Invariant.That(isValid, "a stored mailbox can be decoded");
-        var mailbox = new Mailbox { Awaited = awaited };
+        var mailbox = new Mailbox { Awaited = awaited, UnreadCount = unreadCount };
         mailbox.Entries.AddRange(MemoryMarshal.Cast<byte, Entry>(entries));
         mailbox.Dropped.AddRange(MemoryMarshal.Cast<byte, Entry>(dropped));
         return mailbox;
@@ -53,6 +58,8 @@ internal sealed class Mailbox
         writer.WriteBinary(MemoryMarshal.AsBytes(CollectionsMarshal.AsSpan(Dropped)));
         if (record.BeginOptional(Awaited is not null))
             Awaited!.Write(writer);
+        if (record.BeginOptional(UnreadCount != 0))
+            writer.WriteInt64(UnreadCount);
     }
 
     /// <summary>The stored form (little endian) of a reference to a message.</summary>

@@ -127,7 +127,7 @@ internal sealed class Mailboxes(ShardState state, OrderedTree tree)
         return true;
     }
 
-    private void Save(in JobRecord job, Mailbox mailbox)
+    public void Save(in JobRecord job, Mailbox mailbox)
     {
         if (BlobOf(job) is { IsNone: false } previous)
         {

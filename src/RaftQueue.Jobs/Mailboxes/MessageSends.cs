@@ -3,7 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>Applies a <see cref="SendMessageCommand"/>, and wakes the job if it awaits that message.</summary>
-internal sealed class MessageSends(ShardState state, JobLifecycle lifecycle, CurrentJobs current) : JobStorePart(state)
+internal sealed class MessageSends(ShardState state, KeyLines lines, JobLifecycle lifecycle, CurrentJobs current)
+    : JobStorePart(state)
 {
     /// <summary>An estimate of what a message takes up beside its name and payload.</summary>
     private const int OverheadBytes = 64;
@@ -47,9 +48,27 @@ internal sealed class MessageSends(ShardState state, JobLifecycle lifecycle, Cur
 
     private (long Slot, ulong Sequence) RecipientOf(scoped in SendMessageCommand command)
     {
-        long holder =
-            !command.Queue.IsEmpty && _queues.Find(command.Queue) is { } queue ? current.FindHolder(queue, command.UniqueKey) : 0;
-        return holder == 0 ? (command.Slot, command.Sequence) : (holder, _jobs.Load(holder).Sequence);
+        if (
+            command.Queue.IsEmpty
+            || _queues.Find(command.Queue) is not { } queue
+            || current.FindHolder(queue, new JobKey(command.UniqueKey)) is not (not 0 and long slot)
+        )
+            return (command.Slot, command.Sequence);
+        // Jobs of different types can share a derived key.
+        foreach (long other in _keys.Holders(queue.Page.Value, command.UniqueKey))
+        {
+            if (_mailboxes.Find(_jobs.Load(other))?.Awaited is { } awaited && command.Name.SequenceEqual(awaited.Name))
+            {
+                slot = other;
+                break;
+            }
+        }
+
+        // The job that is running may need the message to finish, and its successor waits for that.
+        JobRecord holder = _jobs.Load(slot);
+        return holder.AwaitsPredecessor && lines.PredecessorOf(holder) is { } running
+            ? (running.Slot, running.Sequence)
+            : (slot, holder.Sequence);
     }
 
     private ResultCode Admit(QueueState queue, Mailbox mailbox, scoped in SendMessageCommand command, bool isAwaited)

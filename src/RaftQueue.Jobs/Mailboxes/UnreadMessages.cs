@@ -7,8 +7,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Warns in the log of a job that succeeds with unread messages. A worker cannot, because a message may arrive just before its
-/// ack. But it stores each receive before the handler continues, so the resume state shows which messages were read:
+/// Marks a job that succeeds with unread messages, and warns in its log. A worker cannot, because a message may arrive just
+/// before its ack. But it stores each receive before the handler continues, so the resume state shows which messages were read:
 /// <c>{ "receives": { NAME: { "message": "paid", "index" or "skipped": 0 } } }</c>. A state of any other form has read none.
 /// </summary>
 internal sealed class UnreadMessages(ShardState state) : JobStorePart(state)
@@ -17,14 +17,20 @@ internal sealed class UnreadMessages(ShardState state) : JobStorePart(state)
     private readonly PointerResolver _strings = new();
 
     /// <summary>The job's run data must be loaded, and still have the resume state.</summary>
-    public void Warn(in JobRecord job)
+    public void Record(ref JobRecord job)
     {
-        if (_state.Mailboxes.Find(job) is not { Entries: [_, ..] entries })
+        if (_state.Mailboxes.Find(job) is not { Entries: [_, ..] entries } mailbox)
             return;
         Dictionary<ulong, int> lastRead = LastReadIndexes(_jobs.ReadBlob(_jobs.Run.ResumeState));
         List<Mailbox.Entry> unread = entries.FindAll(entry => entry.Index > lastRead.GetValueOrDefault(entry.NameHash, -1));
         if (unread is not [var first, ..])
             return;
+        if (_state.Gates.KeepsUnreadMessages)
+        {
+            (job.HasUnreadMessages, mailbox.UnreadCount) = (true, unread.Count);
+            _state.Mailboxes.Save(job, mailbox);
+        }
+
         string count =
             unread.Count == 1
                 ? "1 unread message"

@@ -14,10 +14,16 @@ internal sealed partial class Enqueues
     /// <param name="freed">The slot of a job whose unique key will be free by then, or 0.</param>
     public long GrowthOf(QueueState? queue, scoped in JobSpec spec, long freed = 0)
     {
-        ReadOnlySpan<byte> key = KeyOf(queue, spec);
+        JobKey key = Keys.Of(queue, spec);
         long holder = queue is null || key.IsEmpty ? 0 : _keys.Find(queue.Page.Value, key);
-        if (holder == 0 || holder == freed || freed == AllHolders || _revisions.IsOutdated(holder, spec))
-            return QueueBytes.Estimate(spec, queue) + key.Length;
+        if (
+            holder == 0
+            || holder == freed
+            || freed == AllHolders
+            || _revisions.IsOutdated(holder, spec)
+            || Keys.Succeeds(spec, holder)
+        )
+            return QueueBytes.Estimate(spec, queue) + key.Text.Length;
         JobRecord job = _jobs.Load(holder);
         // The holder may be the job whose lease is ending, and the replacement is then stored as a dead job.
         if (job.State == JobState.Leased && spec.IsRejectableReplacement)
@@ -35,8 +41,9 @@ internal sealed partial class Enqueues
         HashSet<ulong>? keys = null;
         for (var jobs = command.ReadJobs(); jobs.MoveNext(); )
         {
-            ReadOnlySpan<byte> key = KeyOf(queue, jobs.Current);
-            bool isRepeated = !key.IsEmpty && !(keys ??= []).Add(_keys.HashOf(queue?.Page.Value ?? 0, key));
+            JobKey key = Keys.Of(queue, jobs.Current);
+            bool isRepeated =
+                !key.IsEmpty && !(keys ??= []).Add(_keys.HashOf(queue?.Page.Value ?? 0, key.Text) ^ _keys.HashOf(0, key.Type));
             if (!isRepeated || jobs.Current.OnConflict == ConflictChoice.Replace || jobs.Current.ParentRevision > 0)
                 bytes += GrowthOf(queue, jobs.Current);
         }

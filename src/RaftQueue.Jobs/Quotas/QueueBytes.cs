@@ -21,6 +21,9 @@ internal sealed class QueueBytes(ShardState state, OrderedTree keptResults)
     // Covers the framing of a job's rare fields, and those that are numbers.
     private const int RareFieldsAllowance = 64;
 
+    // Marks the entry of a result that is identified by its dependency record, because its location changes.
+    private const long ByRecordBit = 1L << 32;
+
     private QueueState? _last; // Consecutive changes usually concern one queue.
 
     /// <summary>Estimates what a new job will count as before it has run, apart from its unique key.</summary>
@@ -73,28 +76,33 @@ internal sealed class QueueBytes(ShardState state, OrderedTree keptResults)
     /// Records that a job keeps a dependency's result, unless there is none. The result is stored once, so it counts once in each
     /// queue, however many of the queue's jobs keep it. Repeating the call has no effect.
     /// </summary>
-    public void KeepResult(in JobRecord job, BlobRef result)
+    public void KeepResult(in JobRecord job, in DependencyRecord dependency)
     {
-        if (result.IsNone)
+        if (ResultOf(job, dependency) is not (TreeEntry entry, int length))
             return;
-        TreeEntry entry = EntryOf(job, result);
         if (!IsKeptInQueue(entry))
-            Add(job, result.Length);
+            Add(job, length);
         keptResults.Insert(entry);
     }
 
     /// <summary>Undoes <see cref="KeepResult"/>, if it was called.</summary>
-    public void DropResult(in JobRecord job, BlobRef result)
+    public void DropResult(in JobRecord job, in DependencyRecord dependency)
     {
-        if (!result.IsNone && EntryOf(job, result) is var entry && keptResults.Remove(entry) && !IsKeptInQueue(entry))
-            Add(job, -result.Length);
+        if (ResultOf(job, dependency) is (TreeEntry entry, int length) && keptResults.Remove(entry) && !IsKeptInQueue(entry))
+            Add(job, -length);
     }
 
     private bool IsKeptInQueue(in TreeEntry entry) =>
         keptResults.TryNext(entry with { Value = 0 }, out TreeEntry first)
         && (first.Major, first.Minor) == (entry.Major, entry.Minor);
 
-    // The low bits of a reference hold its page and cell, which identify the blob.
-    private static TreeEntry EntryOf(in JobRecord job, BlobRef result) =>
-        new((long)(result.Value & TreeEntry.MaxMajor), job.Queue, Dependencies.Key(job.Sequence));
+    private static (TreeEntry Entry, int Length)? ResultOf(in JobRecord job, in DependencyRecord dependency)
+    {
+        long key = Dependencies.Key(job.Sequence);
+        if (dependency.SharedResultLength is > 0 and int length)
+            return (new TreeEntry(Dependencies.Key(dependency.Number), job.Queue | ByRecordBit, key), length);
+        // The low bits of a reference hold its page and cell, which identify the blob.
+        BlobRef result = dependency.FinalOutcome;
+        return result.IsNone ? null : (new TreeEntry((long)(result.Value & TreeEntry.MaxMajor), job.Queue, key), result.Length);
+    }
 }

@@ -5,8 +5,8 @@ namespace RaftQueue.Jobs;
 /// <summary>
 /// A queue's settings, parsed from their encoded map: <c>defaults</c> (a map, see <see cref="JobDefaults"/>), <c>uniqueBy</c> (an
 /// array of JSON pointers), <c>keepFinished</c>, <c>concurrency</c>, <c>rate</c> (see <see cref="RateLimit"/>),
-/// <c>groupConcurrency</c>, <c>maxJobs</c>, <c>onFull</c> (<c>reject</c> or <c>wait</c>) and <c>deadLetterQueue</c>. A null
-/// property is not set, so the built-in default applies.
+/// <c>groupConcurrency</c>, <c>maxJobs</c>, <c>onFull</c> (<c>reject</c> or <c>wait</c>), <c>deadLetterQueue</c> and
+/// <c>onDead</c> (<c>continue</c> or <c>hold</c>). A null property is not set, so the built-in default applies.
 /// </summary>
 public sealed class QueueSettings
 {
@@ -54,6 +54,12 @@ public sealed class QueueSettings
 
     /// <summary>The name of the queue to which dead jobs are moved, or null if there is none.</summary>
     public byte[]? DeadLetterQueue { get; private set; }
+
+    /// <summary>Whether a job that dies keeps its group's slot (<c>onDead: hold</c>).</summary>
+    public bool HoldsGroupsAtDead { get; private set; }
+
+    /// <summary>Whether <c>onDead</c> is set, which needs <see cref="VersionGates.HoldsGroupsAtDeadJobs"/>.</summary>
+    public bool HasOnDead { get; private set; }
 
     /// <summary>
     /// The approximate memory used by this object, including the per-array overhead that dominates with many short pointers.
@@ -121,6 +127,9 @@ public sealed class QueueSettings
                 break;
             case "deadLetterQueue" when reader.TryReadQueueName(out ReadOnlySpan<byte> queue):
                 DeadLetterQueue = queue.ToArray();
+                break;
+            case "onDead" when reader.TryReadText(out string? choice) && choice is "continue" or "hold":
+                (HoldsGroupsAtDead, HasOnDead) = (choice == "hold", true);
                 break;
             case "uniqueBy":
                 return TryReadPointers(ref reader);

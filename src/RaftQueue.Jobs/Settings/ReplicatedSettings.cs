@@ -6,6 +6,8 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public sealed record ReplicatedSettings
 {
+    public const long BuiltInKeepDeadMs = 14L * 86_400_000;
+
     /// <summary>How long an idempotency key is retained.</summary>
     public long IdempotencyWindowMs { get; init; } = 3_600_000;
 
@@ -16,7 +18,16 @@ public sealed record ReplicatedSettings
     /// <summary>How long a succeeded or cancelled job stays readable.</summary>
     public long DefaultKeepMs { get; init; } = 3_600_000;
 
-    public long DefaultKeepDeadMs { get; init; } = 14L * 86_400_000;
+    public long DefaultKeepDeadMs { get; init; } = BuiltInKeepDeadMs;
+
+    /// <summary>
+    /// Whether an operator has set <see cref="DefaultKeepDeadMs"/>, perhaps to its built-in value. It needs
+    /// <see cref="VersionGates.KeepsFailedJobs"/>.
+    /// </summary>
+    public bool IsDefaultKeepDeadSet { get; init; }
+
+    /// <summary>Another value counts as set at once, because the leader replicates the flag only after an upgrade.</summary>
+    internal bool ExpiresFailedJobs => IsDefaultKeepDeadSet || DefaultKeepDeadMs != BuiltInKeepDeadMs;
 
     /// <summary>The maximum number of succeeded and cancelled jobs that a queue retains by default.</summary>
     public long DefaultKeepFinished { get; init; } = 1_000_000;
@@ -59,7 +70,11 @@ public sealed record ReplicatedSettings
     public int Shards { get; init; }
 
     /// <summary>The length of the array that <see cref="ToArray"/> returns.</summary>
-    internal const int Count = 15;
+    internal const int Count = 16;
+
+    /// <summary>Returns these settings without those that a cluster version does not store.</summary>
+    public ReplicatedSettings Within(VersionGates gates) =>
+        IsDefaultKeepDeadSet && !gates.KeepsFailedJobs ? this with { IsDefaultKeepDeadSet = false } : this;
 
     /// <summary>
     /// Returns all settings in the order in which the log and the pages store them. New settings must be appended.
@@ -81,6 +96,7 @@ public sealed record ReplicatedSettings
             PagesPerDistrict,
             LargeStatePages,
             Shards,
+            IsDefaultKeepDeadSet ? 1 : 0,
         ];
 
     internal static ReplicatedSettings FromArray(ReadOnlySpan<long> values) =>
@@ -101,5 +117,6 @@ public sealed record ReplicatedSettings
             PagesPerDistrict = values[12],
             LargeStatePages = values[13],
             Shards = (int)values[14],
+            IsDefaultKeepDeadSet = values[15] != 0,
         };
 }

@@ -37,6 +37,8 @@ internal struct RootPage
     public const int QuotasHeader = 2688;
     public const int KeptResultsHeader = 2752;
     public const int MailboxesHeader = 2816;
+    public const int KeyLinesHeader = 2880;
+    public const int KeptJobsHeader = 2944;
 
     private const ulong Magic = 0x30_31_73_62_6f_4a_51_52; // "RQJobs10"
     private const int SettingsField = 256;
@@ -104,6 +106,12 @@ internal struct RootPage
 
     /// <inheritdoc cref="IdSeed.SlotTag"/>
     public ushort SlotTag;
+
+    /// <summary>Whether the state had jobs before its version had <see cref="KeyLines"/>.</summary>
+    public bool HasJobsWithoutLines;
+
+    /// <summary>The number of jobs in <see cref="Retention"/>'s index.</summary>
+    public long KeptJobs;
 
     public static RootPage Create(PageStore pages, ShardId shard)
     {

@@ -51,7 +51,8 @@ internal sealed class ShardState
         Queues.Created = name => Schedules.Postponed.QueueCreated(NamedQueues.HashOf(name));
         Messages = new Messages(pages, RootPage.MessagesHeader, blobs, Timers);
         Receipts = new Receipts(pages, RootPage.ReceiptsHeader, blobs);
-        Dependencies = new Dependencies(pages, RootPage.DependenciesHeader, blobs, Timers);
+        Dependencies = new Dependencies(pages, RootPage.DependenciesHeader, blobs, Timers, Jobs);
+        Retention = new Retention(this, new OrderedTree(pages, PageNumber.Root, RootPage.KeptJobsHeader));
         Successors = new Successors(this, new OrderedTree(pages, PageNumber.Root, RootPage.SuccessorsHeader));
         Mailboxes = new Mailboxes(this, new OrderedTree(pages, PageNumber.Root, RootPage.MailboxesHeader));
         Claims = new NameClaims(this, new OrderedTree(pages, PageNumber.Root, RootPage.ClaimsHeader));
@@ -122,6 +123,8 @@ internal sealed class ShardState
 
     public JobHistory History { get; }
 
+    public Retention Retention { get; }
+
     public AccessTokens Tokens { get; }
 
     public Revocations Revocations { get; }
@@ -181,7 +184,7 @@ internal sealed class ShardState
         Bytes.Add(job, -stored.Count * QueueBytes.PerDependency);
         for (int i = 0; i < stored.Count; i++)
         {
-            Bytes.DropResult(job, Dependencies[stored[i]].FinalOutcome);
+            Bytes.DropResult(job, Dependencies[stored[i]]);
             Dependencies.RemoveDependent(
                 stored[i],
                 DependencyLink.OfJob(stored[i], job.Sequence, slot, stored.RunsAfterFailureOf(i))

@@ -26,20 +26,27 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
 
     public ulong HashOf(uint queue, ReadOnlySpan<byte> key) => StableHash.Hash64(key, _seed, queue);
 
-    /// <summary>Returns the slot of the job that holds the key, or 0 if the key is free.</summary>
-    public long Find(uint queue, ReadOnlySpan<byte> key)
+    /// <summary>Returns the slot of the oldest job that holds the key, or 0 if the key is free.</summary>
+    public long Find(uint queue, scoped in JobKey key)
     {
-        foreach (long slot in index.Find(HashOf(queue, key)))
+        (long Slot, ulong Sequence) oldest = (0, ulong.MaxValue);
+        foreach (long slot in index.Find(HashOf(queue, key.Text)))
         {
             if (slot >= FormerHolderBit)
                 continue;
             JobRecord job = jobs.Load(slot);
-            if (job.Queue == queue && jobs.Rare(job).UniqueKey.SequenceEqual(key))
-                return slot;
+            if (job.Queue == queue && job.Sequence < oldest.Sequence && key.Matches(jobs.Rare(job)))
+                oldest = (slot, job.Sequence);
         }
 
-        return 0;
+        return oldest.Slot;
     }
+
+    /// <summary>Returns the slots of the key's holders, oldest first. Only jobs of different types share a key.</summary>
+    public List<long> Holders(uint queue, ReadOnlySpan<byte> key) => Collect(queue, key, kind: 0);
+
+    /// <summary>Returns the slots of the former holders that are indexed, oldest first.</summary>
+    public List<long> FormerHolders(uint queue, ReadOnlySpan<byte> key) => Collect(queue, key, FormerHolderBit);
 
     /// <summary>
     /// Collects the slots of all jobs with this unique key, possibly including hash collisions. Returns false if the list is
@@ -57,18 +64,26 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
         return true;
     }
 
-    public void Acquire(uint queue, ReadOnlySpan<byte> key, long slot) => index.Add(HashOf(queue, key), slot);
-
-    public void Release(uint queue, ReadOnlySpan<byte> key, long slot) =>
-        Invariant.That(index.Remove(HashOf(queue, key), slot), "the holder of a unique key is in the index");
-
-    /// <summary>
-    /// Indexes a job that has this unique key but does not hold it, so that a search by key still finds the job.
-    /// <see cref="RemoveFormerHolder"/> undoes this.
-    /// </summary>
-    public void AddFormerHolder(uint queue, ReadOnlySpan<byte> key, long slot)
+    /// <summary>Makes a job the holder of its key. The caller must save the job, as after all methods that change one.</summary>
+    public void Acquire(long slot, ref JobRecord job, ReadOnlySpan<byte> key)
     {
-        ulong hash = HashOf(queue, key);
+        Forget(slot, ref job, key);
+        index.Add(HashOf(job.Queue, key), slot);
+        job.Set(JobFlags.HoldsKey);
+    }
+
+    public void Release(long slot, ref JobRecord job)
+    {
+        ReadOnlySpan<byte> key = jobs.Rare(job).UniqueKey;
+        Invariant.That(index.Remove(HashOf(job.Queue, key), slot), "the holder of a unique key is in the index");
+        job.Clear(JobFlags.HoldsKey);
+        Remember(slot, ref job, key);
+    }
+
+    /// <summary>Indexes a job that has this key but does not hold it, so that a search by key still finds the job.</summary>
+    public void Remember(long slot, ref JobRecord job, ReadOnlySpan<byte> key)
+    {
+        ulong hash = HashOf(job.Queue, key);
         int former = 0;
         foreach (long value in index.Find(hash))
             former += value is >= FormerHolderBit and < OverflowCountBit ? 1 : 0;
@@ -76,13 +91,33 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
             index.Add(hash, slot | FormerHolderBit);
         else
             AdjustOverflowCount(hash, 1);
+        job.Set(JobFlags.HadKey);
     }
 
-    public void RemoveFormerHolder(uint queue, ReadOnlySpan<byte> key, long slot)
+    /// <summary>Undoes <see cref="Remember"/>, if it was called.</summary>
+    public void Forget(long slot, ref JobRecord job, ReadOnlySpan<byte> key)
     {
-        ulong hash = HashOf(queue, key);
+        if (!job.Has(JobFlags.HadKey))
+            return;
+        ulong hash = HashOf(job.Queue, key);
         if (!index.Remove(hash, slot | FormerHolderBit))
             AdjustOverflowCount(hash, -1);
+        job.Clear(JobFlags.HadKey);
+    }
+
+    private List<long> Collect(uint queue, ReadOnlySpan<byte> key, long kind)
+    {
+        List<long> slots = [];
+        foreach (long value in index.Find(HashOf(queue, key)))
+        {
+            if ((value & (FormerHolderBit | OverflowCountBit)) != kind)
+                continue;
+            JobRecord job = jobs.Load(value - kind);
+            if (job.Queue == queue && jobs.Rare(job).UniqueKey.SequenceEqual(key))
+                slots.Add(value - kind);
+        }
+
+        return [.. slots.OrderBy(slot => jobs.Load(slot).Sequence)];
     }
 
     private void AdjustOverflowCount(ulong hash, int change)

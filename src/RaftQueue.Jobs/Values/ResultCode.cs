@@ -99,4 +99,7 @@ public enum ResultCode : byte
 
     /// <summary>A job has messages, and the command has no <see cref="MessageChoice"/> that applies to it.</summary>
     HasMessages = 57,
+
+    /// <summary>A change would give another payload to a job with a resume state, and does not ask to clear that state.</summary>
+    HasResumeState = 58,
 }

@@ -15,6 +15,7 @@ public readonly record struct VersionGates(byte ClusterVersion)
     public const byte MessageChoiceVersion = 4;
     public const byte ProgressSequenceVersion = 4;
     public const byte ResumePatchVersion = 4;
+    public const byte SafeDefaultsVersion = 5;
 
     /// <summary>
     /// Whether later jobs can trigger a permit reservation even if they need as many limits as the waiting job.
@@ -71,6 +72,42 @@ public readonly record struct VersionGates(byte ClusterVersion)
 
     /// <summary>Whether an extend can change the resume state with a <see cref="ResumePatch"/>.</summary>
     public bool HasResumePatches => ClusterVersion >= ResumePatchVersion;
+
+    /// <summary>Whether a replacement of a job that has started runs after that job.</summary>
+    public bool RunsLatestVersionLast => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether <c>uniqueBy</c> compares types, and whole payloads if a field is missing.</summary>
+    public bool DerivesKeysByType => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether an ack can yield to a requested cancellation.</summary>
+    public bool HasYieldingAcks => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether a job that failed stays until it is retried or deleted, unless its retention was set.</summary>
+    public bool KeepsFailedJobs => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether a job with a resume state stays out of the dead letter queue.</summary>
+    public bool KeepsResumableJobsInQueue => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether dead letters and moved jobs keep their schedule and its occurrence.</summary>
+    public bool CopiesKeepSchedule => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether a change of the payload clears a resume state only on request, and ignores whitespace.</summary>
+    public bool ProtectsResumeStates => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether a job that succeeds with unread messages is retained like a dead job.</summary>
+    public bool KeepsUnreadMessages => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether a retried dead job returns to its place in its ordered group.</summary>
+    public bool ReturnsRetriesToPlace => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether queues have the setting <c>onDead</c>.</summary>
+    public bool HoldsGroupsAtDeadJobs => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether an enqueue can require an existing queue, which then stays when it is empty.</summary>
+    public bool HasPermanentQueues => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether a dependency on a job that has succeeded refers to its result instead of copying it.</summary>
+    public bool SharesStoredResults => ClusterVersion >= SafeDefaultsVersion;
 
     /// <summary>Whether an entry has set the version.</summary>
     public bool HasVersion => ClusterVersion != ClusterVersions.None;

@@ -128,6 +128,15 @@ public ref struct JobView
     /// <summary>The message that would make the job due before <see cref="RunAtMs"/>, if any.</summary>
     public MessagePosition? AwaitMessage;
 
+    /// <summary>With <see cref="JobReason.Predecessor"/>, the earliest unfinished job with this job's unique key.</summary>
+    public JobId? Predecessor;
+
+    /// <summary>Whether the job is dead, and its group waits for it.</summary>
+    public bool HoldsGroup;
+
+    /// <summary>How many messages the job had not read when it succeeded.</summary>
+    public int UnreadMessages;
+
     public static bool TryRead(scoped ref MessagePackReader reader, out JobView view)
     {
         JobView read = default;
@@ -150,6 +159,9 @@ public ref struct JobView
             && (reader.TryReadAbsent(ref rest) || reader.TryReadString(out read.CompletedBy))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64(out read.Failures))
             && (reader.TryReadAbsent(ref rest) || MessagePosition.TryRead(ref reader, out read.AwaitMessage))
+            && (reader.TryReadAbsent(ref rest) || JobIdEncoding.TryRead(ref reader, out read.Predecessor))
+            && reader.TryReadOptionalFlag(ref rest, out read.HoldsGroup)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt32(out read.UnreadMessages))
             && reader.TryEndRecord(rest);
         view = read;
         return isValid;

@@ -4,8 +4,8 @@ namespace RaftQueue.Jobs.Views;
 
 /// <summary>
 /// A queue: <c>[ name, settings map, paused, counts[7], oldestReadyAtMs|nil, enqueuedTotal, succeededTotal, failedTotal,
-/// retrying, heldBy ; groupBlockedSinceMs ]</c>. The settings map contains only values that were set explicitly.
-/// <see cref="FailedTotal"/> counts failed attempts.
+/// retrying, heldBy ; groupBlockedSinceMs, heldGroups, jobsWithUnreadMessages ]</c>. The settings map contains only values that
+/// were set explicitly. <see cref="FailedTotal"/> counts failed attempts.
 /// </summary>
 public ref struct QueueView
 {
@@ -22,6 +22,10 @@ public ref struct QueueView
 
     /// <summary>When the longest current wait for a group slot began, in Unix ms, or null if no job waits for one.</summary>
     public long? GroupBlockedSinceMs;
+
+    /// <summary>The number of groups that wait at a dead job.</summary>
+    public long HeldGroups;
+    public long JobsWithUnreadMessages;
     public long EnqueuedTotal;
     public long SucceededTotal;
     public long FailedTotal;
@@ -69,6 +73,8 @@ public ref struct QueueView
             isRead = HeldByRow.TryRead(ref reader, out _);
         return isRead
             && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64OrNil(out view.GroupBlockedSinceMs))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64(out view.HeldGroups))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64(out view.JobsWithUnreadMessages))
             && reader.TryEndRecord(rest);
     }
 }

@@ -1,4 +1,3 @@
-using System.Text;
 using RaftQueue.Consensus;
 using RaftQueue.Jobs;
 using RaftQueue.MessagePack;
@@ -16,7 +15,6 @@ internal sealed class ShardApply
     private const long SliceMicroseconds = 5_000;
     private const int MinLoggedReplayEntries = 100;
     private const long FullDiskMicroseconds = 1_000_000;
-    private const long HistoryLogMicroseconds = 3_600_000_000;
     private const long FarBehindEntries = 256;
     private const long NotKnown = -1;
 
@@ -41,7 +39,7 @@ internal sealed class ShardApply
     private LogIndex _checkpointIndex;
     private LogIndex _startedCheckpointIndex;
     private long _longestPause;
-    private long _historyLogNotBefore;
+    private RemovalWarnings? _removalWarnings;
     private UniqueByWarnings? _uniqueByWarnings;
     private StepPace _pace = StepPace.Initial;
 
@@ -329,17 +327,9 @@ internal sealed class ShardApply
     private void RecordMetrics()
     {
         _times.Record(_output);
-        (_uniqueByWarnings ??= new(_node)).Record(_output);
+        (_uniqueByWarnings ??= new(_node)).Record(_output, new VersionGates(Store.ClusterVersion));
         Link.DeferredOutcomes += _output.DeferredItems;
-        Link.JobsRemovedEarly += _output.RemovedHistory.Count;
-        if (_output.RemovedHistory is not [var queue, ..] || _node.Clock.MonotonicMicroseconds < _historyLogNotBefore)
-            return;
-        _historyLogNotBefore = _node.Clock.MonotonicMicroseconds + HistoryLogMicroseconds;
-        _node.Log.Warning(
-            $"shard {Shard}: removed {Link.JobsRemovedEarly} succeeded jobs early, most recently from queue "
-                + $"{Encoding.UTF8.GetString(queue)}, to make room for new work. To keep more history, raise MaxStateMiB or "
-                + "the queue's quota, or set keepMs."
-        );
+        (_removalWarnings ??= new(_node, Shard, Link)).Record(_output);
     }
 
     private void UpdatePace(long beginMicroseconds)

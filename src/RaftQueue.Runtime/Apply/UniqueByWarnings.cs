@@ -4,8 +4,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Warns of jobs that were merged because their payloads have none of the fields in their queue's <c>uniqueBy</c>. That usually
-/// means a misspelled pointer, which drops different jobs while their producers see a success. Owned by the apply loop.
+/// Warns of jobs whose payloads lack the fields in their queue's <c>uniqueBy</c>, which usually means a misspelled pointer. Owned
+/// by the apply loop.
 /// </summary>
 internal sealed class UniqueByWarnings(NodeShared node)
 {
@@ -14,9 +14,9 @@ internal sealed class UniqueByWarnings(NodeShared node)
     private readonly HashSet<string> _reported = new(StringComparer.Ordinal);
     private readonly Queue<(string Queue, long AtMicroseconds)> _byAge = [];
 
-    public void Record(ApplyOutput output)
+    public void Record(ApplyOutput output, VersionGates gates)
     {
-        foreach ((byte[] name, UniquePointers pointers) in output.MergedWithoutKey)
+        foreach ((byte[] name, UniquePointers pointers) in output.MissingUniqueFields)
         {
             long now = node.Clock.MonotonicMicroseconds;
             while (_byAge.TryPeek(out (string Queue, long At) oldest) && now - oldest.At >= IntervalMicroseconds)
@@ -25,10 +25,12 @@ internal sealed class UniqueByWarnings(NodeShared node)
             if (!_reported.Add(queue))
                 continue;
             _byAge.Enqueue((queue, now));
-            node.Log.Warning(
-                $"queue {queue} dropped a job as a duplicate, although its payload has none of the fields in uniqueBy "
-                    + $"({pointers}). All such jobs share one key. Pointers are case-sensitive, and need a JSON object or array."
-            );
+            string problem = gates.DerivesKeysByType
+                ? $"received a job whose payload lacks one of the fields in uniqueBy ({pointers}). Such jobs are duplicates only "
+                    + "if their whole payloads agree."
+                : $"dropped a job as a duplicate, although its payload has none of the fields in uniqueBy ({pointers}). All such "
+                    + "jobs share one key.";
+            node.Log.Warning($"queue {queue} {problem} Pointers are case-sensitive, and need a JSON object or array.");
         }
     }
 }

@@ -4,8 +4,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// On a shard's leader, proposes the early removal of succeeded jobs while the state or a quota is short of room, one batch at a
-/// time. It needs no request, so an idle cluster also makes room. Runs on the replica loop.
+/// On a shard's leader, proposes the early removal of succeeded jobs, and as a last resort of old failed ones, while the state or a
+/// quota is short of room, one batch at a time. It needs no request, so an idle cluster also makes room. Runs on the replica
+/// loop.
 /// </summary>
 internal sealed class HistoryDuty(ShardReplica replica)
 {
@@ -36,7 +37,7 @@ internal sealed class HistoryDuty(ShardReplica replica)
         _notBefore = nowMicroseconds + IntervalMicroseconds;
         long nowMs = replica.NextStampMs();
         QuotaExcess[] excesses = HistoryPlan.QuotaExcesses(replica.Apply.Store, Stores(), nowMs);
-        if (!HistoryPlan.IsNeeded(replica.Apply.Store, excesses))
+        if (!HistoryPlan.IsNeeded(replica.Apply.Store, excesses) && !FailedJobPlan.IsNeeded(replica.Apply.Store, Stores()))
             return;
         _isPlanning = true;
         Plan(excesses, new(replica.Loop.Shards.Where(shard => excesses.Length > 0 && shard != replica)), [], nowMs, term);
@@ -51,13 +52,16 @@ internal sealed class HistoryDuty(ShardReplica replica)
         Term term
     )
     {
+        JobStore[] stores = Stores();
         ShardApply next = (others.TryDequeue(out ShardReplica? other) ? other : replica).Apply;
         next.Post(() =>
         {
             if (other is null)
             {
                 var plan = new HistoryPlan(next.Store, excesses, nowMs, candidates);
-                replica.Loop.Post(at => Planned(plan, term, at));
+                bool isExhausted = plan is { Command: null, IsTruncated: false } && FailedJobPlan.IsNeeded(next.Store, stores);
+                RemoveHistoryCommand? command = isExhausted ? FailedJobPlan.Choose(next.Store, stores) : plan.Command;
+                replica.Loop.Post(at => Planned(command, plan.IsTruncated, term, at));
                 return;
             }
 
@@ -68,11 +72,11 @@ internal sealed class HistoryDuty(ShardReplica replica)
 
     private JobStore[] Stores() => [.. replica.Loop.Shards.Select(static shard => shard.Apply.Store)];
 
-    private void Planned(HistoryPlan plan, Term term, long nowMicroseconds)
+    private void Planned(RemoveHistoryCommand? command, bool isTruncated, Term term, long nowMicroseconds)
     {
         _isPlanning = false;
-        _planned = plan.Command is { } command ? (command.Encode(), term) : null;
-        long pauseMicroseconds = (_planned, plan.IsTruncated) switch
+        _planned = command is null ? null : (command.Encode(), term);
+        long pauseMicroseconds = (_planned, isTruncated) switch
         {
             (not null, true) => 0,
             (null, false) => IdleMicroseconds,

@@ -109,7 +109,9 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
         // The replay of earlier terms is not growth.
         bool isDiskFull = applied.Term == replica.Raft.Term && (node.IsDiskFull || replica.VotersAreFull);
         link.Reserve.Update(isDiskFull, applied.Pages.AllocatedPages);
-        ReplicatedSettings settings = replica.Loop.Configuration.StateLimits.SettingsAfter(applied.Settings);
+        ReplicatedSettings settings = replica
+            .Loop.Configuration.StateLimits.SettingsAfter(applied.Settings)
+            .Within(new VersionGates(applied.ClusterVersion));
         if (_settingsIndex <= applied.Index && settings != applied.Settings && MayPropose(CommandType.Settings))
         {
             _settingsIndex = replica.Raft.LastIndex.Next;

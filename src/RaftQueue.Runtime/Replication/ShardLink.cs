@@ -56,6 +56,13 @@ internal sealed class ShardLink
         set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>See <see cref="ShardStatus.FailedJobsRemoved"/>. Written by the apply loop.</summary>
+    public long FailedJobsRemoved
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>See <see cref="ShardStatus.JobsRemovedEarly"/>. Written by the apply loop.</summary>
     public long JobsRemovedEarly
     {

@@ -37,6 +37,9 @@ public sealed record ShardStatus(
     /// <summary>The number of succeeded jobs that were removed to make room while this process led the shard.</summary>
     public long JobsRemovedEarly { get; init; }
 
+    /// <summary>The same number for dead jobs, and for jobs with unread messages.</summary>
+    public long FailedJobsRemoved { get; init; }
+
     /// <summary>The number of stored idempotency keys and their limit.</summary>
     public (long Count, long Max) IdempotencyKeys { get; init; }
 

@@ -72,6 +72,7 @@ internal static class StatusReader
             LeaderChanges = view.LeaderChanges,
             DeferredOutcomes = link.DeferredOutcomes,
             JobsRemovedEarly = link.JobsRemovedEarly,
+            FailedJobsRemoved = link.FailedJobsRemoved,
             IdempotencyKeys = applied.IdempotencyKeys,
             TimerOverdueMs = nowMs - Math.Min(nowMs, applied.NextDueMs),
             ScheduleOverdueMs = nowMs - Math.Min(nowMs, applied.ScheduleOverdueSinceMs),

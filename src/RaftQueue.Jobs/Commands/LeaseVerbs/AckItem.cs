@@ -2,7 +2,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>One lease in an ack command: <c>[ slot, sequence, fence, result|nil, followUps|nil ; logs ]</c>.</summary>
+/// <summary>
+/// One lease in an ack command: <c>[ slot, sequence, fence, result|nil, followUps|nil ; logs, unlessCancelled ]</c>.
+/// </summary>
 public ref struct AckItem : ILeaseVerbItem<AckItem>
 {
     private const int RequiredFields = LeaseReference.FieldCount + 2;
@@ -18,6 +20,9 @@ public ref struct AckItem : ILeaseVerbItem<AckItem>
     /// <summary>The lines to add to the job's log (see <see cref="LogLines"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> Logs;
 
+    /// <summary>Whether a requested cancellation wins. It needs <see cref="VersionGates.HasYieldingAcks"/>.</summary>
+    public bool UnlessCancelled;
+
     public readonly bool HasValidOptionalFields => LogLines.IsValid(Logs);
 
     readonly LeaseReference ILeaseVerbItem<AckItem>.Lease => Lease;
@@ -30,6 +35,8 @@ public ref struct AckItem : ILeaseVerbItem<AckItem>
         writer.WriteRawOrNil(FollowUps);
         if (record.BeginOptional(!Logs.IsEmpty))
             writer.WriteRaw(Logs);
+        if (record.BeginOptional(UnlessCancelled))
+            writer.WriteBool(true);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out AckItem item)
@@ -40,6 +47,7 @@ public ref struct AckItem : ILeaseVerbItem<AckItem>
             && reader.TryReadBinaryOrNil(JobLimits.MaxPayloadBytes, out item.Result)
             && FollowUp.TryReadAll(ref reader, out item.FollowUps)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out item.Logs))
+            && reader.TryReadOptionalFlag(ref rest, out item.UnlessCancelled)
             && reader.TryEndRecord(rest);
     }
 }

@@ -21,6 +21,11 @@ internal struct JobRecord
     private const byte PriorityMask = 0x0f;
     private const byte HighSettingsMask = 0x30;
     private const byte ReplayedBit = 0x10;
+    private const byte StateMask = 0x0f;
+    private const byte ReplacementBit = 0x10;
+    private const byte AwaitsPredecessorBit = 0x20;
+    private const byte KeepsPlaceBit = 0x40;
+    private const byte UnreadMessagesBit = 0x80;
     private const int ReasonBits = 3;
     private const int ReasonMask = (1 << ReasonBits) - 1;
 
@@ -34,7 +39,7 @@ internal struct JobRecord
 
     /// <summary>The page number of the job's queue, which serves as the queue's id.</summary>
     public uint Queue;
-    public JobState State;
+    private byte _state;
     private byte _priority;
     public JobFlags Flags;
     public uint Version;
@@ -99,6 +104,46 @@ internal struct JobRecord
         set => _rareOrOwner = value == 0 ? 0 : InlineOwnerTag | value;
     }
 
+    public JobState State
+    {
+        readonly get => (JobState)(_state & StateMask);
+        set => _state = (byte)((_state & ~StateMask) | (int)value);
+    }
+
+    /// <summary>Whether the job was enqueued or changed by <c>onConflict: replace</c> (see <see cref="KeyLines"/>).</summary>
+    public bool IsReplacement
+    {
+        readonly get => (_state & ReplacementBit) != 0;
+        set => SetStateBit(ReplacementBit, value);
+    }
+
+    /// <summary>Whether the job is blocked until the earlier jobs with its unique key have finished.</summary>
+    public bool AwaitsPredecessor
+    {
+        readonly get => (_state & AwaitsPredecessorBit) != 0;
+        set => SetStateBit(AwaitsPredecessorBit, value);
+    }
+
+    /// <summary>
+    /// Whether the job precedes the later jobs of its group (see <see cref="GroupPlaces"/>). It must not change while the job is
+    /// in its group's wait list.
+    /// </summary>
+    public bool KeepsPlace
+    {
+        readonly get => (_state & KeepsPlaceBit) != 0;
+        set => SetStateBit(KeepsPlaceBit, value);
+    }
+
+    /// <summary>Whether the job has succeeded without reading all its messages.</summary>
+    public bool HasUnreadMessages
+    {
+        readonly get => (_state & UnreadMessagesBit) != 0;
+        set => SetStateBit(UnreadMessagesBit, value);
+    }
+
+    /// <summary>Whether the job is dead, and its group waits for it (<c>onDead: hold</c>).</summary>
+    public readonly bool HoldsGroup => State == JobState.Dead && Has(JobFlags.HasGroupSlot);
+
     /// <summary>Whether the job is blocked on its dependencies.</summary>
     public readonly bool AwaitsDependencies => State == JobState.Blocked && Reason == JobReason.AwaitsDependencies;
 
@@ -109,7 +154,7 @@ internal struct JobRecord
     public readonly bool WasCompletedWithError => State == JobState.Dead && Reason == JobReason.External;
 
     /// <summary>Whether the job is in <see cref="QueueRecord.Dependent"/>. Any other blocked job waits for its group.</summary>
-    public readonly bool IsAwaiting => AwaitsDependencies || AwaitsEvent;
+    public readonly bool IsAwaiting => AwaitsDependencies || AwaitsEvent || AwaitsPredecessor;
 
     /// <summary>Whether the job is neither leased, finished nor external.</summary>
     public readonly bool WaitsToRun => State is JobState.Scheduled or JobState.Ready or JobState.Blocked && !AwaitsEvent;
@@ -123,8 +168,8 @@ internal struct JobRecord
     /// <summary>Whether the job died or was cancelled because a dependency did.</summary>
     public readonly bool EndedByDependency => State.IsFinished() && Reason == JobReason.Dependency;
 
-    /// <summary>Whether a cancel applies to the job: it is unfinished, or was cancelled only because of a dependency.</summary>
-    public readonly bool IsCancellable => !State.IsFinished() || (State == JobState.Cancelled && EndedByDependency);
+    /// <summary>Whether the job is unfinished, holds its group, or was cancelled only because of a dependency.</summary>
+    public readonly bool IsCancellable => !State.IsFinished() || HoldsGroup || (State == JobState.Cancelled && EndedByDependency);
 
     public LeaseEnd LastEnd
     {
@@ -171,6 +216,9 @@ internal struct JobRecord
     /// </summary>
     public const long UntilDelivered = Timers.Never;
 
+    /// <summary>The value of <see cref="Time"/> for a finished job that has outlived its retention period and stays.</summary>
+    public const long Indefinitely = UntilDelivered - 1;
+
     public byte Priority
     {
         readonly get => (byte)(_priority & PriorityMask);
@@ -205,4 +253,6 @@ internal struct JobRecord
     public void Set(JobFlags flag) => Flags |= flag;
 
     public void Clear(JobFlags flag) => Flags &= ~flag;
+
+    private void SetStateBit(byte bit, bool value) => _state = (byte)(value ? _state | bit : _state & ~bit);
 }

@@ -217,6 +217,18 @@ internal sealed class JobTable : IDisposable
     /// </summary>
     public bool HasWaits(in JobRecord job) => job.Fence != 0 && new StoredDependencies(Rare(job).DependsOn).HasWaits;
 
+    public bool HasResumeState(in JobRecord job) => !Run.BlobsOf(job.Run).ResumeState.IsNone;
+
+    /// <summary>Returns the length of a job's result without reading it. <see cref="Run"/> stays valid.</summary>
+    public int ResultLengthOf(in JobRecord job) => _filteredRun.LoadResultLength(job.Run);
+
+    /// <summary>Returns a job's result, which is valid until the next filter or result is read.</summary>
+    public ReadOnlySpan<byte> ResultOf(in JobRecord job)
+    {
+        _filteredRun.Load(job.Run);
+        return _filteredRun.Result;
+    }
+
     /// <summary>
     /// Returns whether the job is external and has a unique window. Such a job must be kept until the window ends, because a
     /// duplicate relies on its outcome. The spans of <see cref="Rare"/> stay valid.

@@ -160,6 +160,17 @@ internal sealed class RunData(BlobStore blobs)
         StoredBytes = length + Log.Length + ResumeState.Length;
     }
 
+    /// <summary>Reads only the length of the result. <see cref="Load"/> must be called before the next use.</summary>
+    public int LoadResultLength(BlobRef blob)
+    {
+        if (blob.IsNone)
+            return 0;
+        Span<byte> start = stackalloc byte[HeaderBytes];
+        blobs.Read(blob, start);
+        var reader = new SpanReader<byte>(start);
+        return DecodeHeader(ref reader).ResultLength;
+    }
+
     /// <summary>Returns the blobs that a blob of run data references, without loading the data.</summary>
     public (BlobRef Log, BlobRef ResumeState) BlobsOf(BlobRef blob)
     {
@@ -330,12 +341,11 @@ internal sealed class RunData(BlobStore blobs)
         AttemptCount--;
     }
 
-    private void Decode()
+    private (ulong Finished, int ProgressLength, int ResultLength) DecodeHeader(ref SpanReader<byte> reader)
     {
-        ReadOnlySpan<byte> bytes = _bytes.AsSpan(0, _used);
+        ReadOnlySpan<byte> bytes = reader.Span;
         AttemptCount = bytes[0] & CountMask;
         _hasStarted = (bytes[0] & HasStarted) != 0;
-        var reader = new SpanReader<byte>(bytes);
         (Log, ResumeState) = ReadBlobs(ref reader);
         if (AttemptCount == HasResumeFields)
         {
@@ -353,9 +363,13 @@ internal sealed class RunData(BlobStore blobs)
             LeaseKey = (long)reader.ReadVarInt();
         if ((bytes[0] & HasExpiry) != 0)
             ExpiresAt = (long)reader.ReadVarInt();
-        ulong finished = reader.ReadVarInt();
-        int progress = (int)reader.ReadVarInt();
-        int result = (int)reader.ReadVarInt();
+        return (reader.ReadVarInt(), (int)reader.ReadVarInt(), (int)reader.ReadVarInt());
+    }
+
+    private void Decode()
+    {
+        var reader = new SpanReader<byte>(_bytes.AsSpan(0, _used));
+        (ulong finished, int progress, int result) = DecodeHeader(ref reader);
         long previous = 0;
         ByteRange worker = default;
         for (int i = 0; i < AttemptCount; i++)

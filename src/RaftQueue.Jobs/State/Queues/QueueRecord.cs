@@ -70,7 +70,7 @@ internal struct QueueRecord
     /// <summary>Leased jobs in the order in which they were leased.</summary>
     public JobList Leased;
 
-    /// <summary>Jobs that are blocked on their dependencies or on an event.</summary>
+    /// <summary>Jobs that are blocked on their dependencies, an event or a predecessor.</summary>
     public JobList Dependent;
 
     /// <summary>The number of ready jobs with named limits.</summary>
@@ -89,14 +89,22 @@ internal struct QueueRecord
     public long JobBytes;
 
     /// <summary>
-    /// The succeeded and cancelled external jobs that have a unique window, and the jobs that were created as cancelled. They
-    /// are not in <see cref="Finished"/>, because only their retention time may remove them.
+    /// The succeeded and cancelled external jobs that have a unique window, the jobs that were created as cancelled, and those
+    /// with unread messages. They are not in <see cref="Finished"/>, because only their retention time may remove them.
     /// </summary>
     public JobList KeptEvents;
     public long KeptEventCount;
 
     /// <summary>The part of <see cref="JobBytes"/> that succeeded jobs store, apart from their dependencies.</summary>
     public long HistoryBytes;
+
+    /// <summary>The number of groups that wait at a dead job.</summary>
+    public long HeldGroups;
+
+    public long JobsWithUnreadMessages;
+
+    /// <summary>Whether the queue stays when it is empty (see <see cref="EnqueueCommand.RequiresQueue"/>).</summary>
+    public bool IsPermanent;
 
     [InlineArray(QueueState.Priorities)]
     public struct ReadyLists

@@ -24,9 +24,12 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     private static readonly int SubqueuesField = LimitedField - Subqueues.HeaderSize;
     private static readonly int GroupSizesField = SubqueuesField - OrderedTree.HeaderSize;
     private static readonly int GroupPositionsField = GroupSizesField - OrderedTree.HeaderSize;
+    private static readonly int PlaceKeepersField = GroupPositionsField - OrderedTree.HeaderSize;
+    private static readonly int HeldGroupsField = PlaceKeepersField - OrderedTree.HeaderSize;
 
     private QueueSettings? _settings;
     private Groups? _groups; // created lazily, because few queues have groups
+    private GroupIndex? _placeKeepers;
     private Subqueues? _subqueues; // created lazily, for the same reason
     private LimitWaitLists? _limited; // created lazily, because few queues have named limits
 
@@ -47,6 +50,12 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
 
     public Groups Groups => _groups ??= new Groups(pages, Page, GroupsField, GroupSizesField, GroupPositionsField);
 
+    /// <summary>The jobs in the groups' wait lists that have <see cref="JobRecord.KeepsPlace"/>.</summary>
+    public GroupIndex PlaceKeepers => _placeKeepers ??= new GroupIndex(new OrderedTree(pages, Page, PlaceKeepersField));
+
+    /// <summary>The dead jobs that hold their groups.</summary>
+    public GroupIndex DeadHolders => new(new OrderedTree(pages, Page, HeldGroupsField));
+
     public Subqueues Subqueues => _subqueues ??= new Subqueues(pages, Page, SubqueuesField);
 
     public LimitWaitLists Limited => _limited ??= new LimitWaitLists(pages, Page, LimitedField);
@@ -62,7 +71,7 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     /// or been deleted. A queue that is still named is kept nevertheless.
     /// </summary>
     public bool IsRemovable =>
-        Record is { HeldKeys: 0, Settings.IsNone: true, Trimming: false, Paused: false, IsAdmitting: false }
+        Record is { HeldKeys: 0, Settings.IsNone: true, Trimming: false, Paused: false, IsAdmitting: false, IsPermanent: false }
         && (Record.EnqueuedTotal > 0 || Record.WasNamed || IsDeleted)
         && !HasJobs;
 

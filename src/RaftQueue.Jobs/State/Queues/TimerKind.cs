@@ -59,7 +59,8 @@ internal enum TimerKind
     Permit = 13,
 
     /// <summary>
-    /// Unblocks waiting jobs after a queue's <c>groupConcurrency</c> was raised. The timer's value is the queue's page number.
+    /// Unblocks waiting jobs after a queue's <c>groupConcurrency</c> was raised, or its <c>onDead</c> became <c>continue</c>. The
+    /// timer's value is the queue's page number.
     /// </summary>
     Groups = 14,
 

@@ -34,4 +34,10 @@ public enum JobReason : byte
 
     /// <summary>For a blocked job, the job is waiting for its event. For a dead job, the event reported an error.</summary>
     External = 7,
+
+    /// <summary>
+    /// The job is a replacement, and is blocked until the earlier jobs with its unique key have finished. This value is computed
+    /// when the job is read.
+    /// </summary>
+    Predecessor = 8,
 }

@@ -12,6 +12,7 @@ public static class JobReasons
             JobReason.Dependency => "dependency",
             JobReason.Limit => "limit",
             JobReason.External => "external",
+            JobReason.Predecessor => "predecessor",
             _ => "",
         };
 }

@@ -12,6 +12,9 @@ public sealed class QueueService(Node node)
 {
     private static ReadOnlySpan<byte> EmptyMap => [0x80];
 
+    /// <summary>Returns the rules of a queue's shard, as far as this node has applied its log.</summary>
+    public VersionGates GatesOf(byte[] queue) => new(node.ClusterVersionOf(QueueName.ShardOf(queue, node.Shards.Count)));
+
     /// <summary>Reads a queue's settings and counts as an encoded <see cref="QueueView"/>.</summary>
     public ValueTask<ReadOutcome> GetAsync(
         Caller caller,

@@ -58,6 +58,7 @@ internal sealed class Cluster(RetryingRequests requests)
                 "The outcome is unknown: the request may or may not have been applied."
             ),
             { Code: ResultCode.Ok or ResultCode.Empty } => null,
+            { Code: ResultCode.QueueNotFound } => SqsError.QueueDoesNotExist,
             { Code: ResultCode.Unauthorized } => SqsError.InvalidToken,
             { Code: ResultCode.Forbidden } => SqsError.AccessDenied("The message is outside the token's queues."),
             { Code: ResultCode.QueueFull } => new SqsError(400, "RequestThrottled", "The queue has reached its message limit.")

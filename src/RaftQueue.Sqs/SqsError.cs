@@ -33,6 +33,8 @@ public sealed record SqsError(int Status, string Name, string Message)
 
     public static SqsError NoLeader { get; } = Unavailable("Timed out waiting for a leader.");
 
+    public static SqsError QueueDoesNotExist { get; } = new(400, "QueueDoesNotExist", "The specified queue does not exist.");
+
     public static SqsError Stray { get; } =
         Unavailable("This node belongs to another cluster than its peers. The request was not applied.");
 

@@ -14,6 +14,7 @@ public ref struct EnqueueBuilder
     private readonly byte[] _queue;
     private readonly bool _isSingle;
     private readonly int _header;
+    private readonly RecordWriter _record;
     private List<(int Job, JobId Id)>? _dependencies;
     private int _count;
     private JobPrivileges _privileges;
@@ -26,7 +27,7 @@ public ref struct EnqueueBuilder
     {
         (_buffer, _queue, _isSingle) = (buffer, queue, isSingle);
         // The size of a batch is not known yet, so Finish patches it into a header of fixed length.
-        EnqueueCommand.WriteStart(
+        _record = EnqueueCommand.WriteStart(
             new MessagePackWriter(buffer),
             IdempotencyKey.EnvelopeOf(key),
             queue,
@@ -50,8 +51,10 @@ public ref struct EnqueueBuilder
         _hasReplacements |= job.OnConflict == ConflictChoice.Replace;
     }
 
-    public readonly NewJobs Finish()
+    /// <param name="requiresQueue">See <see cref="EnqueueCommand.RequiresQueue"/>.</param>
+    public readonly NewJobs Finish(bool requiresQueue = false)
     {
+        EnqueueCommand.WriteEnd(new MessagePackWriter(_buffer), _record, requiresQueue);
         if (!_isSingle)
             MessagePackPatching.SetCount(_buffer, _header, _count);
         return new NewJobs(_buffer, _queue, _isSingle, _dependencies)

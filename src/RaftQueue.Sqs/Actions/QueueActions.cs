@@ -133,7 +133,7 @@ internal static class QueueActions
         if (state.Exists)
             return state;
         return consistency == ReadConsistency.Linearizable
-            ? throw new SqsException(new SqsError(400, "QueueDoesNotExist", "The specified queue does not exist."))
+            ? throw new SqsException(SqsError.QueueDoesNotExist)
             : await RequireAsync(context, queue, ReadConsistency.Linearizable);
     }
 

@@ -46,10 +46,13 @@ internal static class Sending
     private static async Task<QueueState> FindQueueAsync(ActionContext context, byte[] queue)
     {
         QueueState known = await context.Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone);
-        return known.Exists
-            ? known
-            : await context.Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Linearizable, context.CallerGone);
+        if (!known.Exists)
+            known = await context.Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Linearizable, context.CallerGone);
+        return known.Exists || !RequiresQueue(context, queue) ? known : throw new SqsException(SqsError.QueueDoesNotExist);
     }
+
+    private static bool RequiresQueue(ActionContext context, byte[] queue) =>
+        context.Cluster.Services.Queues.GatesOf(queue).HasPermanentQueues;
 
     private static void WriteSent(ReplyWriter reply, QueueState queue, NewMessage message, JobId id)
     {
@@ -61,24 +64,28 @@ internal static class Sending
             reply.Text(SystemAttributes.SequenceNumber, SystemAttributes.SequenceNumberOf(id.Sequence));
     }
 
-    /// <summary>Enqueues the messages atomically and returns their ids in the same order.</summary>
+    /// <summary>
+    /// Enqueues the messages atomically and returns their ids in the same order. The command checks the queue again, because it
+    /// may have been deleted since the local read.
+    /// </summary>
     private static async Task<JobId[]> EnqueueAsync(ActionContext context, byte[] queue, IReadOnlyList<NewMessage> messages)
     {
         IdempotencyKey key = KeyOf(context.Request, queue);
-        NewJobs jobs = JobsOf(queue, messages, key, context.Cluster.Requests.UnixMs);
+        NewJobs jobs = JobsOf(context, queue, messages, key);
         EnqueueOutcome result = await context.Cluster.Requests.EnqueueAsync(context.Caller, jobs, context.CallerGone);
         if (Cluster.ErrorOf(result.Outcome) is not { } error)
             return result.ReadIds();
         throw new SqsException(result.HistoryShare is { } share ? error with { Message = $"{error.Message} {share}" } : error);
     }
 
-    private static NewJobs JobsOf(byte[] queue, IReadOnlyList<NewMessage> messages, IdempotencyKey key, long nowMs)
+    private static NewJobs JobsOf(ActionContext context, byte[] queue, IReadOnlyList<NewMessage> messages, IdempotencyKey key)
     {
+        long nowMs = context.Cluster.Requests.UnixMs;
         using var buffer = new PooledBuffer();
         var builder = new EnqueueBuilder(buffer, queue, key, isSingle: false);
         foreach (NewMessage message in messages)
             message.AddTo(ref builder, nowMs);
-        NewJobs jobs = builder.Finish();
+        NewJobs jobs = builder.Finish(RequiresQueue(context, queue));
         jobs.Detach();
         return jobs;
     }

@@ -67,11 +67,12 @@ internal sealed class StrandedMessages(RetryingRequests requests)
             var reader = new MessagePackReader(jobs.Span);
             while (JobView.TryRead(ref reader, out JobView job))
             {
-                // A job with dependents stays dead, because each retry would revive them too. Each retry also restarts
-                // the retention period, so only the original period can limit how long a poison message is restored.
+                // A job with dependents stays dead, because each retry would revive them too, and one with steps or a held group
+                // waits for an operator. Each retry also restarts the retention period, so only the original period can limit
+                // how long a poison message is restored.
                 if (
                     (job.Reason == JobReason.Attempts || job.Error.SequenceEqual(MessageLifetime.TooManyReceivesError))
-                    && job is { DependentCount: 0, IsExternal: false }
+                    && job is { DependentCount: 0, IsExternal: false, HoldsGroup: false, ResumeState.IsEmpty: true }
                     && MessageLifetime.Of(job, SystemAttributes.HeadersOf(job.Content))?.HasOutlivedOriginalPeriod(queue, nowMs)
                         == false
                 )

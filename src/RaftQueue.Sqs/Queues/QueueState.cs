@@ -23,7 +23,7 @@ internal sealed class QueueState
     /// <summary>Gets whether the queue exists in the state that was read, which may be stale.</summary>
     public bool Exists { get; private init; }
 
-    /// <summary>Gets whether the queue has settings. A queue without any is removed when its last job is gone.</summary>
+    /// <summary>Gets whether the queue has settings. Without any, it may be removed when its last job is gone.</summary>
     public bool IsPermanent { get; private init; }
 
     /// <summary>Gets whether CreateQueue was called for the queue. A send or the HTTP API can also create it.</summary>

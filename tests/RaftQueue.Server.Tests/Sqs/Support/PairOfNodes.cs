@@ -1,5 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
+using RaftQueue.Primitives;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Tests.Support;
 
@@ -18,7 +19,7 @@ internal sealed class PairOfNodes : IAsyncDisposable
     /// <summary>Returns the HTTP address of a running node.</summary>
     public Uri AddressOf(int id) => _hosts[id - 1]!.Address;
 
-    public async Task StartAsync(int id)
+    public async Task StartAsync(int id, byte maxClusterVersion = ClusterVersions.Newest)
     {
         var settings = new Dictionary<string, string?>
         {
@@ -38,9 +39,10 @@ internal sealed class PairOfNodes : IAsyncDisposable
         }
 
         IConfiguration configuration = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
-        _hosts[id - 1] = await RaftQueueHost.StartAsync(TestNode.ReadOptions(configuration), configuration);
+        ServerOptions options = TestNode.ReadOptions(configuration) with { MaxClusterVersion = maxClusterVersion };
+        _hosts[id - 1] = await RaftQueueHost.StartAsync(options, configuration);
         if (id == 1)
-            Http.BaseAddress = _hosts[0]!.Address;
+            Http.BaseAddress ??= _hosts[0]!.Address;
     }
 
     public async Task StopAsync(int id)

@@ -292,6 +292,36 @@ groups:
           summary: Queue {{ $labels.queue }} of cluster {{ $labels.raftqueue_cluster }} has {{ $value }} dead jobs.
           runbook: docs/operations/runbooks.md#9-a-queue-has-dead-jobs
 
+      - alert: RaftQueueGroupHeld
+        expr: max by (raftqueue_cluster, queue) (raftqueue_queue_held_groups and ignoring (queue) raftqueue_ready == 1) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Queue {{ $labels.queue }} of cluster {{ $labels.raftqueue_cluster }} has {{ $value }} groups that wait at a dead job.
+          runbook: docs/operations/runbooks.md#27-a-group-is-held
+
+      - alert: RaftQueueUnreadMessages
+        expr: |
+          max by (raftqueue_cluster, queue) (
+            raftqueue_queue_jobs_with_unread_messages and ignoring (queue) raftqueue_ready == 1
+          ) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Queue {{ $labels.queue }} of cluster {{ $labels.raftqueue_cluster }} has {{ $value }} jobs that succeeded with unread messages.
+          runbook: docs/operations/runbooks.md#28-jobs-have-unread-messages
+
+      # A removal is brief and cannot be undone, so the alert fires at once and lasts for an hour.
+      - alert: RaftQueueFailedJobsRemoved
+        expr: sum by (raftqueue_cluster) (increase(raftqueue_failed_jobs_removed_total[1h])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: Cluster {{ $labels.raftqueue_cluster }} has removed old failed jobs to make room for new work.
+          runbook: docs/operations/runbooks.md#29-failed-jobs-were-removed
+
       - alert: RaftQueueScheduleStopped
         expr: max by (raftqueue_cluster) (raftqueue_schedule_overdue_seconds and ignoring (shard) raftqueue_ready == 1) > 60 * 60
         for: 5m

@@ -92,6 +92,12 @@ internal static class NodeMetrics
             shard => shard.JobsRemovedEarly,
             "Succeeded jobs that were removed early to make room for new work. Counted by the leader."
         );
+        shards.Counter(
+            "raftqueue.failed_jobs.removed",
+            "{job}",
+            shard => shard.FailedJobsRemoved,
+            "Old dead jobs and jobs with unread messages that were removed to make room for new work. Counted by the leader."
+        );
     }
 
     private static void AddReplicationMetrics(ShardInstruments shards)

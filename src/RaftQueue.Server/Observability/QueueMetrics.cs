@@ -103,11 +103,29 @@ internal sealed class QueueMetrics : IDisposable
             "Longest time for which a job has been blocked by its group."
         );
         meter.CreateObservableGauge(
+            "raftqueue.queue.held_groups",
+            () => Each(row => row.HeldGroups),
+            "{group}",
+            "Groups that wait at a dead job, because the queue's onDead setting is hold."
+        );
+        meter.CreateObservableGauge(
+            "raftqueue.queue.jobs_with_unread_messages",
+            () => Each(row => row.JobsWithUnreadMessages),
+            "{job}",
+            "Jobs that succeeded without reading all their messages."
+        );
+        meter.CreateObservableGauge(
             "raftqueue.queue.paused",
             () => Each(row => row.IsPaused ? 1 : 0),
             null,
             "1 while the queue is paused."
         );
+        AddCounters(meter);
+        return meter;
+    }
+
+    private void AddCounters(Meter meter)
+    {
         meter.CreateObservableCounter(
             "raftqueue.queue.enqueued",
             () => Each(row => row.Enqueued),
@@ -126,7 +144,6 @@ internal sealed class QueueMetrics : IDisposable
             "{attempt}",
             "Total number of failed attempts."
         );
-        return meter;
     }
 
     private IEnumerable<Measurement<double>> Each(Func<Row, double?> value) =>
@@ -252,6 +269,8 @@ internal sealed class QueueMetrics : IDisposable
                     queue.SucceededTotal,
                     queue.FailedTotal,
                     queue.Retrying,
+                    queue.HeldGroups,
+                    queue.JobsWithUnreadMessages,
                     queue.Paused,
                     QueueSettings.TryParse(queue.Settings, out QueueSettings settings) ? settings.MaxJobs : null
                 )
@@ -281,6 +300,8 @@ internal sealed class QueueMetrics : IDisposable
         long Succeeded,
         long Failed,
         long Retrying,
+        long HeldGroups,
+        long JobsWithUnreadMessages,
         bool IsPaused,
         long? MaxJobs
     );

@@ -121,6 +121,60 @@ tests:
               runbook: docs/operations/runbooks.md#9-a-queue-has-dead-jobs
       - { alertname: RaftQueueDeadJobs, eval_time: 7m, exp_alerts: [] }
 
+  - name: held groups
+    interval: 1m
+    input_series:
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a1"}', values: 1x10 }
+      # Node a2 is cut off, so its state is outdated.
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a2"}', values: 0x10 }
+      - { series: 'raftqueue_queue_held_groups{raftqueue_cluster="a", instance="a1", queue="mail"}', values: 3x6 0 }
+      - { series: 'raftqueue_queue_held_groups{raftqueue_cluster="a", instance="a2", queue="mail"}', values: 7x10 }
+    alert_rule_test:
+      - { alertname: RaftQueueGroupHeld, eval_time: 4m, exp_alerts: [] }
+      - alertname: RaftQueueGroupHeld
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, raftqueue_cluster: a, queue: mail }
+            exp_annotations:
+              summary: Queue mail of cluster a has 3 groups that wait at a dead job.
+              runbook: docs/operations/runbooks.md#27-a-group-is-held
+      - { alertname: RaftQueueGroupHeld, eval_time: 7m, exp_alerts: [] }
+
+  - name: unread messages
+    interval: 1m
+    input_series:
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a1"}', values: 1x10 }
+      # Node a2 is cut off, so its state is outdated.
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a2"}', values: 0x10 }
+      - { series: 'raftqueue_queue_jobs_with_unread_messages{raftqueue_cluster="a", instance="a1", queue="mail"}', values: 3x6 0 }
+      - { series: 'raftqueue_queue_jobs_with_unread_messages{raftqueue_cluster="a", instance="a2", queue="mail"}', values: 7x10 }
+    alert_rule_test:
+      - { alertname: RaftQueueUnreadMessages, eval_time: 4m, exp_alerts: [] }
+      - alertname: RaftQueueUnreadMessages
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, raftqueue_cluster: a, queue: mail }
+            exp_annotations:
+              summary: Queue mail of cluster a has 3 jobs that succeeded with unread messages.
+              runbook: docs/operations/runbooks.md#28-jobs-have-unread-messages
+      - { alertname: RaftQueueUnreadMessages, eval_time: 7m, exp_alerts: [] }
+
+  - name: one removal of failed jobs, and a restart that resets the counter
+    interval: 1m
+    input_series:
+      - { series: 'raftqueue_failed_jobs_removed_total{raftqueue_cluster="a", instance="a1", shard="0"}', values: 0x4 40x70 0x10 }
+    alert_rule_test:
+      - { alertname: RaftQueueFailedJobsRemoved, eval_time: 4m, exp_alerts: [] }
+      - alertname: RaftQueueFailedJobsRemoved
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, raftqueue_cluster: a }
+            exp_annotations:
+              summary: Cluster a has removed old failed jobs to make room for new work.
+              runbook: docs/operations/runbooks.md#29-failed-jobs-were-removed
+      - { alertname: RaftQueueFailedJobsRemoved, eval_time: 66m, exp_alerts: [] }
+      - { alertname: RaftQueueFailedJobsRemoved, eval_time: 80m, exp_alerts: [] }
+
   - name: a schedule that creates no jobs
     interval: 1m
     input_series:

@@ -64,6 +64,27 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    public async Task HeldGroupsAndUnreadMessagesAreReported()
+    {
+        await node.Http.SendAsync(HttpMethod.Put, "/v1/queues/kept", """{"onDead":"hold"}"""u8.ToArray(), "application/json");
+        await node.Http.PostAsync("/v1/queues/kept/jobs", """{"jobs":[{},{"group":"a"},{"group":"b"}]}""");
+        Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["kept"],"maxJobs":3}""");
+        foreach (JsonNode? job in leased.Json["jobs"]!.AsArray())
+        {
+            await node.Http.PostAsync($"/v1/jobs/{job!["id"]}/messages", """{"name":"paid"}""");
+            (string verb, string more) = job["group"] is null ? ("ack", "") : ("nack", ""","dead":true""");
+            await node.Http.PostAsync(
+                $"/v1/leases/{verb}",
+                $$"""{"{{verb}}s":[{"token":"{{job["lease"]!["token"]}}"{{more}}}]}"""
+            );
+        }
+
+        await node.Http.GetContainingAsync("/metrics", "raftqueue_queue_held_groups{queue=\"kept\"} 2");
+        await node.Http.GetContainingAsync("/metrics", "raftqueue_queue_jobs_with_unread_messages{queue=\"kept\"} 1");
+        Assert.Equal(0, await ValueAsync("raftqueue_failed_jobs_removed_total{shard=\"0\"}"));
+    }
+
+    [Fact]
     public async Task VersionsAndDiskSpaceAreReported()
     {
         Assert.Equal(1, await ValueAsync($"raftqueue_build_info{{version=\"{Release.Version}\"}}"));

@@ -33,6 +33,9 @@ public ref struct LeaseUpdate
 
     public bool Dead;
 
+    /// <inheritdoc cref="AckItem.UnlessCancelled"/>
+    public bool UnlessCancelled;
+
     /// <inheritdoc cref="NackItem.AllowsAck"/>
     public bool AllowsAck;
 
@@ -70,6 +73,7 @@ public ref struct LeaseUpdate
                 {
                     Lease = lease,
                     Result = Json,
+                    UnlessCancelled = UnlessCancelled,
                     Logs = Logs,
                     FollowUps = FollowUps,
                 }.Write(writer);

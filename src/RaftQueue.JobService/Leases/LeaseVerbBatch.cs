@@ -35,7 +35,7 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
     /// <summary>Whether an item needs <see cref="VersionGates.MessagesVersion"/>.</summary>
     public bool UsesMessages { get; private set; }
 
-    /// <summary>A field of an extend that an older cluster lacks, and the version that it needs.</summary>
+    /// <summary>A field of an extend or ack that an older cluster lacks, and the version that it needs.</summary>
     public (string Name, byte Version)? GatedField { get; private set; }
 
     /// <summary>Adds a token. A malformed token was never issued, so it is reported as a lost lease.</summary>
@@ -47,6 +47,8 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
             GatedField = ("progressSequence", VersionGates.ProgressSequenceVersion);
         if (!update.Patch.IsEmpty)
             GatedField = ("resumePatch", VersionGates.ResumePatchVersion);
+        if (update.UnlessCancelled)
+            GatedField = ("unlessCancelled", VersionGates.SafeDefaultsVersion);
         int firstDependency = FollowUps?.Dependencies.Count ?? 0;
         if (!update.FollowUps.IsEmpty || !update.DependsOn.IsEmpty)
             (FollowUps ??= new FollowUpTargets()).Add(update.FollowUps, update.DependsOn);

@@ -20,7 +20,7 @@ internal static class DeadReasonsEndpoint
 {
     private static readonly string[] Criteria =
     [
-        .. JobFilterReader.Names.Where(name => name is not ("queue" or "state" or "retrying" or "tree")),
+        .. JobFilterReader.Names.Where(name => name is not ("queue" or "state" or "retrying" or "tree" or "unreadMessages")),
     ];
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
@@ -37,7 +37,7 @@ internal static class DeadReasonsEndpoint
         var criteria = new JobFilterReader(context.Server.Limits, context.Scratch);
         criteria.Add("state", "dead"u8);
         JobListing.ReadCriteria(query, criteria, Criteria);
-        if (query.End() is { } error)
+        if ((query.End() ?? await JobListing.RequireVersionAsync(context, criteria)) is { } error)
             return error;
         if (
             context.Http.Request.RouteValues["queue"] is string queue

@@ -25,6 +25,10 @@ internal static class JobEndpoints
         + "or one of its dependencies was deleted or expired before it succeeded (see dependencies). "
         + "To end a backoff, change the job's delay to 0, or use a bulk retry ('raftqueue jobs retry QUEUE --retrying').";
 
+    private const string KeyInUse =
+        "Another job holds this job's unique key, or is a later version of it and has started. "
+        + "The filter uniqueKey finds that job.";
+
     // The service decides whether the role suffices for the particular job.
     private static readonly AccessPolicy ReadJob = new(Roles.Read | Roles.Enqueue);
     private static readonly AccessPolicy ListJobs = new(Roles.Read | Roles.Complete);
@@ -164,7 +168,13 @@ internal static class JobEndpoints
         return await context.RespondAsync(
             context.Services.Jobs.RetryAsync(context.Caller, id, version, key, force, request?.ResumeState, messages),
             WriteJobAsync,
-            static code => code == ResultCode.WrongState ? new Problem(ProblemCode.WrongState, NotRetriable) : null
+            static code =>
+                code switch
+                {
+                    ResultCode.WrongState => new Problem(ProblemCode.WrongState, NotRetriable),
+                    ResultCode.UniqueConflict => new Problem(ProblemCode.UniqueConflict, KeyInUse),
+                    _ => null,
+                }
         );
     }
 

@@ -5,6 +5,7 @@ using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
+using RaftQueue.Server.Administration;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Http;
 
@@ -28,7 +29,7 @@ internal static class JobListing
         byte[] holdsLimit = ReadHeldLimit(query);
         if (query.End() is { } queryError)
             return queryError;
-        if (criteria.Tree is not null && await OperationEndpoints.RequireTreesAsync(context) is { } tooOld)
+        if (await RequireVersionAsync(context, criteria) is { } tooOld)
             return tooOld;
         var jobQuery = new JobQuery(criteria.Encode(), criteria.Queue, fields?.Parts ?? (JobParts.All & ~JobParts.Dependencies))
         {
@@ -64,6 +65,11 @@ internal static class JobListing
             }
         }
     }
+
+    public static async Task<Problem?> RequireVersionAsync(RequestContext context, JobFilterReader criteria) =>
+        criteria.GatedCriterion is var (name, version)
+            ? await ClusterVersionCheck.RequireAsync(context, version, $"The filter \"{name}\"")
+            : null;
 
     private static byte[] ReadHeldLimit(QueryParameters query)
     {

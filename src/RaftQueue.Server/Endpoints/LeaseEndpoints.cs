@@ -29,15 +29,8 @@ internal static class LeaseEndpoints
             return invalid;
         if (!await context.TryEnterAsync(request.Finish is null or [] ? RequestClass.Lease : RequestClass.Outcomes))
             return NodeAdmission.Rejection;
-        (byte version, string field) =
-            request.OrderedBatchSize > 0
-                ? (VersionGates.OrderedBatchSizeVersion, "orderedBatchSize")
-                : (VersionGates.OrderedBatchesVersion, "orderedBatchTypes");
-        if (request.UsesOrderedBatches && await ClusterVersionCheck.RequireAsync(context, version, field) is { } tooOld)
+        if (await RequireVersionAsync(context, request) is { } tooOld)
             return tooOld;
-        bool usesMessages = request.Finish?.Any(static list => list.Batch.UsesMessages) == true;
-        if (usesMessages && await MessageEndpoints.RequireVersionAsync(context) is { } lacksMessages)
-            return lacksMessages;
         if (request.Finish?.Any(static verb => verb.Batch.HasDeadJobs) == true)
             RequestAudit.NoteDeadJobs(context);
         // While this node is stopping, send lease requests to another node. A request with an idempotency key is still served,
@@ -74,6 +67,18 @@ internal static class LeaseEndpoints
             new LeaseResponseBody(outcome, request.Finish, rejected?.RetryAfterMs),
             TryWrite
         );
+    }
+
+    private static async ValueTask<Problem?> RequireVersionAsync(RequestContext context, LeaseRequest request)
+    {
+        (byte version, string field) =
+            request.OrderedBatchSize > 0
+                ? (VersionGates.OrderedBatchSizeVersion, "orderedBatchSize")
+                : (VersionGates.OrderedBatchesVersion, "orderedBatchTypes");
+        Problem? problem = request.UsesOrderedBatches ? await ClusterVersionCheck.RequireAsync(context, version, field) : null;
+        for (int i = 0; i < request.Finish?.Count; i++)
+            problem ??= await LeaseVerbEndpoints.RequireVersionAsync(context, request.Finish[i].Batch);
+        return problem;
     }
 
     /// <summary>Applies the outcomes of a caller that has left, and leases it no jobs.</summary>

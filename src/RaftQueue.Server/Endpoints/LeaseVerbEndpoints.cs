@@ -22,6 +22,10 @@ internal static class LeaseVerbEndpoints
         }
     }
 
+    public static async ValueTask<Problem?> RequireVersionAsync(RequestContext context, LeaseVerbBatch batch) =>
+        (batch.UsesMessages ? await MessageEndpoints.RequireVersionAsync(context) : null)
+        ?? (batch.GatedField is null ? null : await RequireGatedFieldAsync(context, batch));
+
     private static async Task<Problem?> HandleAsync(RequestContext context, LeaseVerb verb)
     {
         if (await context.ReceiveAsync(allowMessagePack: true) is { } receiveError)
@@ -31,10 +35,8 @@ internal static class LeaseVerbEndpoints
         using var request = new LeaseVerbRequest(context.Server.Limits, context.Scratch, verb, context.Server.Shards, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
-        if (request.Batch.UsesMessages && await MessageEndpoints.RequireVersionAsync(context) is { } tooOld)
+        if (await RequireVersionAsync(context, request.Batch) is { } tooOld)
             return tooOld;
-        if (request.Batch.GatedField is not null && await RequireGatedFieldAsync(context, request.Batch) is { } lacksField)
-            return lacksField;
         if (request.Batch.HasDeadJobs)
             RequestAudit.NoteDeadJobs(context);
 
@@ -56,8 +58,8 @@ internal static class LeaseVerbEndpoints
     }
 
     /// <summary>
-    /// An extend sends no message to another shard, and must not fail because one has no leader. So only the shards of its leases
-    /// are checked, and one that is too old decides, because a worker of 1.2.0 then repeats the request without the field.
+    /// No such field reaches another shard, and the request must not fail because one has no leader. So only the shards of its
+    /// leases are checked, and one that is too old decides, because a worker then repeats the request without the field.
     /// </summary>
     private static async Task<Problem?> RequireGatedFieldAsync(RequestContext context, LeaseVerbBatch batch)
     {

@@ -5,7 +5,6 @@ using Microsoft.AspNetCore.Routing;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
 using RaftQueue.Runtime;
-using RaftQueue.Server.Administration;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
@@ -38,9 +37,6 @@ internal static class OperationEndpoints
         routes.MapGetAndHead("/v1/operations/{id}", server.Handle(ReadProgress, WorkLane.Finishing, GetAsync));
     }
 
-    public static Task<Problem?> RequireTreesAsync(RequestContext context) =>
-        ClusterVersionCheck.RequireAsync(context, VersionGates.TreesVersion, "The filter \"tree\"");
-
     private static async Task<Problem?> BeginAsync(
         RequestContext context,
         Func<Caller, byte[], IdempotencyKey?, Task<ShardOutcomes>> begin
@@ -64,9 +60,9 @@ internal static class OperationEndpoints
         var request = new BulkRequest(context.Server.Limits, context.Scratch, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
-        if (request.Change!.Tree is not null && await RequireTreesAsync(context) is { } tooOld)
+        if (await JobListing.RequireVersionAsync(context, request.Filter) is { } tooOld)
             return tooOld;
-        if (request.Change.Tree?.Shard.Value >= context.Server.Shards)
+        if (request.Change!.Tree?.Shard.Value >= context.Server.Shards)
             return Outcomes.Rejected(ResultCode.JobNotFound);
         return await RespondAsync(context, context.Services.Operations.ChangeAsync(context.Caller, request.Change));
     }

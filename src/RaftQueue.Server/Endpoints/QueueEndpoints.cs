@@ -6,6 +6,7 @@ using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
+using RaftQueue.Server.Administration;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
@@ -80,6 +81,12 @@ internal static class QueueEndpoints
             return invalid;
         if (request.SetsDefaultContent)
             context.Caller.RequireEditing();
+        if (
+            request.SetsOnDead
+            && await ClusterVersionCheck.RequireAsync(context, VersionGates.SafeDefaultsVersion, "The setting onDead")
+                is { } tooOld
+        )
+            return tooOld;
         return await context.RespondAsync(
             context.Services.Queues.ConfigureAsync(context.Caller, request.Change!),
             (_, result) =>

@@ -15,6 +15,8 @@ internal static class NodeStartup
 {
     private const long PagesPerMiB = 256;
 
+    private static readonly long UnsetKeepDeadMs = new ReplicatedSettings().DefaultKeepDeadMs;
+
     /// <summary>Opens the data directory and starts the node and its peer network.</summary>
     /// <param name="failed">Called on a bug or a disk failure. The process must then exit.</param>
     /// <exception cref="NodeStartException">The data directory or the peer address cannot be used.</exception>
@@ -108,7 +110,8 @@ internal static class NodeStartup
                 MaxIdempotencyKeys = options.MaxIdempotencyKeys,
                 MaxQueues = MaxQueuesPerShard(options.MaxQueues, options.Shards),
                 DefaultKeepMs = options.DefaultKeepMs,
-                DefaultKeepDeadMs = options.DefaultKeepDeadMs,
+                DefaultKeepDeadMs = options.DefaultKeepDeadMs ?? UnsetKeepDeadMs,
+                IsDefaultKeepDeadSet = options.DefaultKeepDeadMs is not null,
                 DefaultKeepFinished = options.DefaultKeepFinished,
                 DefaultMaxAttempts = options.DefaultMaxAttempts,
                 DefaultLeaseMs = options.DefaultLeaseMs,
@@ -135,7 +138,7 @@ internal static class NodeStartup
             [nameof(options.MaxIdempotencyKeys)] = Text(options.MaxIdempotencyKeys),
             [nameof(options.MaxQueues)] = Text(options.MaxQueues),
             [nameof(options.DefaultKeepMs)] = Text(options.DefaultKeepMs),
-            [nameof(options.DefaultKeepDeadMs)] = Text(options.DefaultKeepDeadMs),
+            [nameof(options.DefaultKeepDeadMs)] = Text(options.DefaultKeepDeadMs ?? UnsetKeepDeadMs),
             [nameof(options.DefaultKeepFinished)] = Text(options.DefaultKeepFinished),
             [nameof(options.DefaultMaxAttempts)] = Text(options.DefaultMaxAttempts),
             [nameof(options.DefaultLeaseMs)] = Text(options.DefaultLeaseMs),
@@ -144,6 +147,9 @@ internal static class NodeStartup
         };
         if (options.MaxStateMiB is { } maxStateMiB)
             settings[nameof(options.MaxStateMiB)] = Text(maxStateMiB);
+        // A node of 1.2.0 reports this number for an absent setting, so the absence needs a name that such a node does not report.
+        if (options.DefaultKeepDeadMs is null || options.DefaultKeepDeadMs == UnsetKeepDeadMs)
+            settings[$"The use of {nameof(options.DefaultKeepDeadMs)}"] = options.DefaultKeepDeadMs is null ? "not set" : "set";
         return settings;
 
         static string Text(long value) => value.ToString(CultureInfo.InvariantCulture);

@@ -36,6 +36,20 @@ public sealed class SettingsTests
         Assert.Equal((1 << 20, 8 << 20, 60_000L), (options.Limits.PayloadBytes, options.Limits.BodyBytes, options.Limits.WaitMs));
     }
 
+    /// <summary>A node of 1.2.0 reports 14 days by default, and nodes compare only the names that both report.</summary>
+    [Fact]
+    public void AnAbsentDefaultKeepDeadDiffersFromFourteenDaysOnlyAmongNewNodes()
+    {
+        const string FourteenDays = "1209600000";
+        Dictionary<string, string?> settings = ValidSettings();
+        Runtime.NodeOptions absent = NodeStartup.ToNodeOptions(Read(settings));
+        settings["RaftQueue:DefaultKeepDeadMs"] = FourteenDays;
+        Runtime.NodeOptions set = NodeStartup.ToNodeOptions(Read(settings));
+        Assert.Equal((false, true), (absent.Settings.IsDefaultKeepDeadSet, set.Settings.IsDefaultKeepDeadSet));
+        Assert.Equal(FourteenDays, absent.SharedSettings["DefaultKeepDeadMs"]);
+        Assert.Single(absent.SharedSettings, one => set.SharedSettings[one.Key] != one.Value);
+    }
+
     /// <summary>The limit of 10,000 queues applies to the whole cluster, not to each shard.</summary>
     [Theory]
     [InlineData(10_000, 1, 10_000)]

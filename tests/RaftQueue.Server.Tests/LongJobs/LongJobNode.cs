@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Tests.Shards;
 
 namespace RaftQueue.Server.Tests.LongJobs;
@@ -7,17 +8,19 @@ namespace RaftQueue.Server.Tests.LongJobs;
 /// A node in virtual time with shorthands for job requests. In a request, <c>'</c> stands for a double quote, and the queues
 /// <c>$a</c>, <c>$b</c> and <c>$c</c> are in different shards if there are three.
 /// </summary>
-internal sealed class LongJobNode(int shards) : IDisposable
+internal sealed class LongJobNode(int shards, Func<ServerOptions, ServerOptions>? configure = null) : IDisposable
 {
     public const long DayMs = 86_400_000;
 
-    public VirtualNode Node { get; } = new(shards);
+    public VirtualNode Node { get; } = new(shards, configure: configure);
 
     /// <summary>Runs a test on a thread without a synchronization context, as <see cref="VirtualNode"/> requires.</summary>
-    public static Task RunAsync(int shards, Action<LongJobNode> test) =>
+    public static Task RunAsync(int shards, Action<LongJobNode> test) => RunAsync(shards, configure: null, test);
+
+    public static Task RunAsync(int shards, Func<ServerOptions, ServerOptions>? configure, Action<LongJobNode> test) =>
         Task.Run(() =>
         {
-            using var node = new LongJobNode(shards);
+            using var node = new LongJobNode(shards, configure);
             test(node);
         });
 
@@ -51,6 +54,22 @@ internal sealed class LongJobNode(int shards) : IDisposable
 
     public JsonNode? Lease(string queue) =>
         Ok("POST /v1/leases", $"{{'queues':['{queue}']}}")["jobs"]!.AsArray().SingleOrDefault();
+
+    /// <summary>Returns the ids of the jobs that a query lists.</summary>
+    public string[] List(string query) => [.. Ok($"GET /v1/jobs?{query}")["jobs"]!.AsArray().Select(job => (string)job!["id"]!)];
+
+    /// <summary>Acks a queue's jobs one at a time, and returns their payloads in that order.</summary>
+    public string Drain(string queue)
+    {
+        List<JsonNode?> payloads = [];
+        while (Lease(queue) is { } job)
+        {
+            payloads.Add(job["payload"]);
+            Accepted("ack", job);
+        }
+
+        return string.Join(' ', payloads);
+    }
 
     /// <summary>Sends one item for the lease of a job, and returns its result.</summary>
     public JsonNode Call(string verb, JsonNode? job, string members = "") =>

@@ -24,8 +24,8 @@ internal sealed class VirtualNode : IDisposable
     public const long StartMs = 1_800_000_000_000;
 
     private readonly FakeDisk _disk = new();
-    private readonly ServerOptions _options;
     private readonly ulong _seed;
+    private ServerOptions _options;
     private ServerContext _server = null!;
     private ServiceProvider _services = null!;
     private RequestDelegate _pipeline = null!;
@@ -140,8 +140,9 @@ internal sealed class VirtualNode : IDisposable
     }
 
     /// <summary>Kills the node, which abandons its requests, and starts it again on the same disk.</summary>
-    public void Restart()
+    public void Restart(Func<ServerOptions, ServerOptions>? configure = null)
     {
+        _options = configure?.Invoke(_options) ?? _options;
         _server.Dispose();
         _services.Dispose();
         _disk.Crash(CrashMode.ProcessDeath);

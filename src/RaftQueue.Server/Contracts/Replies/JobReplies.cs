@@ -106,13 +106,7 @@ public static class JobReplies
         return true;
     }
 
-    public static void WriteId(ReplyWriter reply, in JobId id)
-    {
-        Span<byte> text = stackalloc byte[JobId.TextLength];
-        id.Format(text);
-        reply.Name(JsonNames.Id);
-        reply.Value(text);
-    }
+    public static void WriteId(ReplyWriter reply, in JobId id) => Id(reply, JsonNames.Id, id, fields: null);
 
     private static void WriteDuplicate(ReplyWriter reply, bool duplicate, bool? replaced)
     {
@@ -184,8 +178,7 @@ public static class JobReplies
             reply.Value(JsonNames.Of(job.State));
         if (job.Reason != JobReason.None && TryName(reply, JsonNames.Reason, fields))
             reply.Value(job.Reason.Text());
-        if (job.IsExternal && TryName(reply, JsonNames.External, fields))
-            reply.Value(true);
+        Flag(reply, JsonNames.External, job.IsExternal, fields);
         Text(reply, JsonNames.CompletedBy, job.CompletedBy, fields);
         Text(reply, JsonNames.Limit, job.HeldBackBy, fields);
         Number(reply, JsonNames.Priority, job.Priority, fields);
@@ -198,7 +191,7 @@ public static class JobReplies
             Number(reply, JsonNames.Revision, job.Revision, fields);
         Time(reply, JsonNames.CreatedAt, job.CreatedAtMs, fields);
         Time(reply, JsonNames.RunAt, job.RunAtMs, fields);
-        WriteAwaitedMessage(reply, job.AwaitMessage, fields);
+        WriteMessages(reply, job, fields);
         if (job.ExpiresAtMs is { } expires)
             Time(reply, JsonNames.ExpiresAt, expires, fields);
         if (job.StartedAtMs is { } started)
@@ -210,6 +203,7 @@ public static class JobReplies
             Time(reply, JsonNames.ScheduledFor, scheduledFor, fields);
         WriteRelatives(reply, job, fields);
         Text(reply, JsonNames.Group, job.Group, fields);
+        Flag(reply, JsonNames.HoldsGroup, job.HoldsGroup, fields);
         Text(reply, JsonNames.UniqueKey, job.UniqueKey, fields);
         if (withContent && !isHidden)
             WritePayload(reply, job, fields);
@@ -217,8 +211,7 @@ public static class JobReplies
         Json(reply, JsonNames.Progress, job.Progress, fields);
         Json(reply, JsonNames.ResumeState, job.ResumeState, fields);
         Text(reply, JsonNames.Error, job.Error, fields);
-        if (job.CancelRequested && TryName(reply, JsonNames.CancelRequested, fields))
-            reply.Value(true);
+        Flag(reply, JsonNames.CancelRequested, job.CancelRequested, fields);
         if (Wants(fields, JsonNames.Attempts) && !TryWriteAttempts(reply, job))
             return false;
         if (
@@ -463,12 +456,9 @@ public static class JobReplies
     private static void WriteRelatives(ReplyWriter reply, scoped in JobView job, JobFields? fields)
     {
         if (job.Parent is { } parent)
-        {
-            Span<byte> text = stackalloc byte[JobId.TextLength];
-            parent.Format(text);
-            Text(reply, JsonNames.Parent, text, fields);
-        }
-
+            Id(reply, JsonNames.Parent, parent, fields);
+        if (job.Predecessor is { } predecessor)
+            Id(reply, JsonNames.Predecessor, predecessor, fields);
         if (Wants(fields, JsonNames.Origin))
             Reference(reply, JsonNames.Origin, job.Origin);
         if (Wants(fields, JsonNames.MovedTo))
@@ -503,6 +493,19 @@ public static class JobReplies
             reply.Value(text);
     }
 
+    private static void Id(ReplyWriter reply, JsonName name, in JobId id, JobFields? fields)
+    {
+        Span<byte> text = stackalloc byte[JobId.TextLength];
+        id.Format(text);
+        Text(reply, name, text, fields);
+    }
+
+    private static void Flag(ReplyWriter reply, JsonName name, bool isSet, JobFields? fields)
+    {
+        if (isSet && TryName(reply, name, fields))
+            reply.Value(true);
+    }
+
     private static void Json(ReplyWriter reply, JsonName name, ReadOnlySpan<byte> json, JobFields? fields)
     {
         if (!json.IsEmpty && TryName(reply, name, fields))
@@ -521,9 +524,11 @@ public static class JobReplies
             reply.Time(unixMs);
     }
 
-    private static void WriteAwaitedMessage(ReplyWriter reply, MessagePosition? message, JobFields? fields)
+    private static void WriteMessages(ReplyWriter reply, scoped in JobView job, JobFields? fields)
     {
-        if (message is null || !TryName(reply, JsonNames.AwaitMessage, fields))
+        if (job.UnreadMessages > 0)
+            Number(reply, JsonNames.UnreadMessages, job.UnreadMessages, fields);
+        if (job.AwaitMessage is not { } message || !TryName(reply, JsonNames.AwaitMessage, fields))
             return;
         reply.BeginObject();
         reply.Member("name"u8, message.Name);

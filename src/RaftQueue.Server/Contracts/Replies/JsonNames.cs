@@ -28,6 +28,7 @@ internal static class JsonNames
     public static readonly JsonName Fence = new("fence");
     public static readonly JsonName FinishedAt = new("finishedAt");
     public static readonly JsonName Group = new("group");
+    public static readonly JsonName HoldsGroup = new("holdsGroup");
     public static readonly JsonName Id = new("id");
     public static readonly JsonName Lease = new("lease");
     public static readonly JsonName Limit = new("limit");
@@ -43,6 +44,7 @@ internal static class JsonNames
     public static readonly JsonName PayloadBase64 = new("payloadBase64");
     public static readonly JsonName PayloadBytes = new("payloadBytes");
     public static readonly JsonName PayloadPreview = new("payloadPreview");
+    public static readonly JsonName Predecessor = new("predecessor");
     public static readonly JsonName Priority = new("priority");
     public static readonly JsonName Progress = new("progress");
     public static readonly JsonName Queue = new("queue");
@@ -59,6 +61,7 @@ internal static class JsonNames
     public static readonly JsonName State = new("state");
     public static readonly JsonName Token = new("token");
     public static readonly JsonName UniqueKey = new("uniqueKey");
+    public static readonly JsonName UnreadMessages = new("unreadMessages");
     public static readonly JsonName Version = new("version");
     public static readonly JsonName Worker = new("worker");
 

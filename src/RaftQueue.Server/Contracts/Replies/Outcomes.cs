@@ -107,6 +107,11 @@ internal static class Outcomes
                 ProblemCode.WrongState,
                 "The job's current state does not allow this operation."
             ),
+            ResultCode.HasResumeState => new Problem(
+                ProblemCode.WrongState,
+                "The job has a resume state, which records its finished steps for the current payload. To change the payload, "
+                    + "also set \"resumeState\": null, which runs every step again."
+            ),
             ResultCode.VersionMismatch => new Problem(
                 ProblemCode.VersionMismatch,
                 "The job has changed. Read it again before retrying."
@@ -161,7 +166,8 @@ internal static class Outcomes
                 "The maximum number of stored idempotency keys has been reached; nothing was applied."
             ),
             ResultCode.StateFull => Busy(
-                "The cluster has reached its capacity. New work is rejected until jobs are finished or deleted."
+                "The cluster has reached its capacity. New work is rejected until jobs are finished or deleted. "
+                    + "Dead jobs count too."
             ),
             ResultCode.SchedulesFull => new Problem(
                 ProblemCode.TooManySchedules,

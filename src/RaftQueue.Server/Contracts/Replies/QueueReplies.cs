@@ -33,6 +33,8 @@ public static class QueueReplies
 
         reply.EndObject();
         reply.Member("retrying"u8, queue.Retrying);
+        reply.Member("heldGroups"u8, queue.HeldGroups);
+        reply.Member("jobsWithUnreadMessages"u8, queue.JobsWithUnreadMessages);
         reply.Member("oldestReadyAgeMs"u8, queue.OldestReadyAtMs is { } since ? Math.Max(0, nowMs - since) : 0);
         if (queue.GroupBlockedSinceMs is { } blockedSince)
             reply.Member("oldestGroupBlockedAgeMs"u8, Math.Max(0, nowMs - blockedSince));

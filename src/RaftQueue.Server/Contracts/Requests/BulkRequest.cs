@@ -8,23 +8,7 @@ namespace RaftQueue.Server.Contracts;
 public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, IdempotencyKey? key) : BodyRequest
 {
     private static readonly Fields Names = new("filter", "action", "all", "to");
-    private static readonly Fields FilterNames = new(
-        "queue",
-        "state",
-        "type",
-        "tag",
-        "uniqueKey",
-        "createdAfter",
-        "createdBefore",
-        "retrying",
-        "group",
-        "worker",
-        "payloadContains",
-        "errorContains",
-        "parent",
-        "tree",
-        "id"
-    );
+    private static readonly Fields FilterNames = new([.. JobFilterReader.Names, "id"]);
     private static readonly Fields Actions = new("cancel", "retry", "delete", "move");
 
     private readonly RequestErrors _errors = scratch.Errors;
@@ -36,6 +20,8 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
 
     /// <summary>The parsed operation. It is complete only if the body is valid.</summary>
     public BulkChange? Change { get; private set; }
+
+    public JobFilterReader Filter => _filter;
 
     /// <summary>The text or key to search for is part of a payload, which not every reader of the audit log may see.</summary>
     public override bool IsShownInAudit => !_searchesPayloads;
@@ -72,25 +58,37 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
             _errors.AddAt("/filter/tree", "Is only allowed with \"action\": \"cancel\".");
         if (filter.IsEmpty && _filter.Tree is null && !_all)
             _errors.Add("filter", "Must have at least one criterion. To select all jobs in all queues, set \"all\": true.");
-        if (filter.Retrying == true && !filter.AllowsState(JobState.Scheduled))
-            _errors.Add("filter", "Can never match, because a retrying job is always scheduled. Omit the state.");
-        else if (!CanMatch(action, filter))
-            _errors.Add("filter", $"Can never match. {ScopeOf(action)}");
+        if (CheckStates(action, filter) is { } contradiction)
+            _errors.Add("filter", contradiction);
         Change = _filter.Tree is { } root
             ? new BulkChange(scratch.Command, key, root, filter)
             : new BulkChange(scratch.Command, key, action, filter, _to);
     }
 
-    private static bool CanMatch(BulkAction action, JobFilter filter)
+    /// <summary>Returns an error message if no job is in a state that both the filter and the action allow.</summary>
+    private static string? CheckStates(BulkAction action, JobFilter filter)
     {
+        (bool IsSet, JobState State, string Rule)[] implied =
+        [
+            (filter.Retrying == true, JobState.Scheduled, "a retrying job is always scheduled"),
+            (filter.HoldsGroup, JobState.Dead, "holdsGroup selects only dead jobs"),
+            (filter.HasUnreadMessages, JobState.Succeeded, "unreadMessages selects only succeeded jobs"),
+        ];
+        foreach ((_, JobState state, string rule) in implied.Where(static one => one.IsSet))
+        {
+            if (!filter.AllowsState(state))
+                return $"Can never match, because {rule}. Omit the criterion that needs another state.";
+            filter.States = 1 << (int)state;
+        }
+
         for (int i = 0; i < JobStates.Count; i++)
         {
             var state = (JobState)i;
-            if (action.AppliesTo(state) && filter.AllowsState(state) && (filter.Retrying != true || state == JobState.Scheduled))
-                return true;
+            if (filter.AllowsState(state) && (action.AppliesTo(state) || (action == BulkAction.Cancel && filter.HoldsGroup)))
+                return null;
         }
 
-        return false;
+        return $"Can never match. {ScopeOf(action)}";
     }
 
     private static string ScopeOf(BulkAction action) =>
@@ -98,7 +96,8 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
         {
             BulkAction.Delete => "Only finished jobs can be deleted. Cancel the jobs first ('raftqueue jobs cancel'), "
                 + "or delete all of a queue's jobs that are not running ('raftqueue queues purge').",
-            BulkAction.Cancel => "Succeeded and dead jobs cannot be cancelled. Delete them instead ('raftqueue jobs delete').",
+            BulkAction.Cancel => "Succeeded and dead jobs cannot be cancelled. Delete them instead ('raftqueue jobs delete'). "
+                + "To cancel the dead jobs that hold their groups, use the filter \"holdsGroup\".",
             BulkAction.Retry =>
                 "A bulk retry applies to dead and cancelled jobs or, with the filter \"retrying\", to jobs in their "
                     + "backoff ('raftqueue jobs retry --retrying'). Retry a succeeded job by its id ('raftqueue job retry').",
@@ -150,11 +149,22 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
                 _errors.Add(name, "Must not be null. To match every value, omit the criterion.");
             else if (name is "retrying")
                 _filter.Retrying = FieldReading.Bool(ref reader, _errors, name);
+            else if (name is "holdsGroup" or "unreadMessages")
+                ReadFlag(ref reader, name);
             else if (name is "state" or "tag" or "id" && reader.Kind == ValueKind.Array)
                 ReadCriterionList(ref reader, name);
             else
                 ReadCriterion(ref reader, name, name);
         }
+    }
+
+    private void ReadFlag(scoped ref ValueReader reader, string name)
+    {
+        if (
+            FieldReading.Bool(ref reader, _errors, name) is { } flag
+            && _filter.Add(name, flag ? "true"u8 : "false"u8) is { } error
+        )
+            _errors.Add(name, error);
     }
 
     private void ReadCriterionList(scoped ref ValueReader reader, string name)

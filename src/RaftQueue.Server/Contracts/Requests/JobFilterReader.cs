@@ -20,6 +20,8 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
         "createdAfter",
         "createdBefore",
         "retrying",
+        "holdsGroup",
+        "unreadMessages",
         "payloadContains",
         "errorContains",
         "parent",
@@ -42,6 +44,8 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
     private JobId? _parent;
     private long? _createdAfterMs;
     private long? _createdBeforeMs;
+    private bool _holdsGroup;
+    private bool _hasUnreadMessages;
 
     /// <summary>The queue that the filter selects, or empty for all queues.</summary>
     public byte[] Queue { get; private set; } = [];
@@ -54,6 +58,13 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
     /// both.
     /// </summary>
     public bool? Retrying { get; set; }
+
+    /// <summary>The newest criterion that an older cluster lacks, and the version that it needs.</summary>
+    public (string Name, byte Version)? GatedCriterion =>
+        _holdsGroup ? ("holdsGroup", VersionGates.SafeDefaultsVersion)
+        : _hasUnreadMessages ? ("unreadMessages", VersionGates.SafeDefaultsVersion)
+        : Tree is not null ? ("tree", VersionGates.TreesVersion)
+        : null;
 
     /// <summary>
     /// Adds one criterion; <c>state</c>, <c>tag</c> and <c>id</c> may be repeated. Returns an error message or null.
@@ -102,6 +113,10 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
             case "retrying":
                 Retrying = text.SequenceEqual("true"u8);
                 return Retrying.Value || text.SequenceEqual("false"u8) ? null : "Must be true or false.";
+            case "holdsGroup":
+                return KeepTrue(text, out _holdsGroup);
+            case "unreadMessages":
+                return KeepTrue(text, out _hasUnreadMessages);
             default:
                 throw new ArgumentOutOfRangeException(nameof(name), name, "Unknown criterion.");
         }
@@ -128,6 +143,8 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
             ErrorContains = _errorText,
             Ids = JobFilter.EncodeIds(_ids),
             Parent = _parent,
+            HoldsGroup = _holdsGroup,
+            HasUnreadMessages = _hasUnreadMessages,
         };
 
     /// <summary>Encodes the filter for <see cref="JobFilter.TryRead"/>.</summary>
@@ -142,6 +159,12 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
     {
         kept = text.ToArray();
         return FieldReading.CheckLength(text, maxBytes);
+    }
+
+    private static string? KeepTrue(ReadOnlySpan<byte> text, out bool kept)
+    {
+        kept = text.SequenceEqual("true"u8);
+        return kept ? null : "Must be true. To match every job, omit the criterion.";
     }
 
     private ReadOnlySpan<byte> EncodedTags()

@@ -29,6 +29,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
         "concurrency",
         "rate",
         "groupConcurrency",
+        "onDead",
         "deadLetterQueue"
     );
 
@@ -52,6 +53,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
     ]);
 
     private static readonly Fields WhenFull = new("reject", "wait");
+    private static readonly Fields WhenDead = new("continue", "hold");
 
     internal static readonly Fields RateNames = new("permits", "perMs", "burst");
 
@@ -62,6 +64,9 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
 
     /// <summary>Whether the request sets or removes a default that selects a job's handler or is part of its input.</summary>
     public bool SetsDefaultContent { get; private set; }
+
+    /// <summary>Whether the request needs <see cref="VersionGates.SafeDefaultsVersion"/>.</summary>
+    public bool SetsOnDead { get; private set; }
 
     public override bool IsShownInAudit => true;
 
@@ -117,6 +122,9 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
                 break;
             case "onFull":
                 FieldReading.Choice(ref reader, _errors, name, WhenFull);
+                break;
+            case "onDead":
+                SetsOnDead = FieldReading.Choice(ref reader, _errors, name, WhenDead) is not null;
                 break;
             case "rate":
                 CheckRate(ref reader, name);

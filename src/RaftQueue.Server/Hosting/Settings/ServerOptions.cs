@@ -144,8 +144,8 @@ public sealed record ServerOptions
     [Range(0, RequestLimits.MaxDurationMs)]
     public long DefaultKeepMs { get; init; } = 3_600_000;
 
-    [Range(0, RequestLimits.MaxDurationMs)]
-    public long DefaultKeepDeadMs { get; init; } = 14L * 86_400_000;
+    /// <summary>Null retains a job that died of failures until someone retries or deletes it.</summary>
+    public long? DefaultKeepDeadMs { get; init; }
 
     [Range(0, 1_000_000_000)]
     public long DefaultKeepFinished { get; init; } = 1_000_000;

@@ -60,9 +60,8 @@ internal static class SettingsReader
                 UseKestrelListener = settings.Bool("UseKestrelListener", defaultValue: false),
                 HttpLimits = settings.Section("HttpLimits").FillAll(new HttpLimits()),
                 Limits = settings.Section("Limits").FillAll(new RequestLimits()),
-                MaxStateMiB = settings.Has("MaxStateMiB")
-                    ? settings.Integer("MaxStateMiB", StateLimit.MinMiB, StateLimit.MaxMiB)
-                    : null,
+                MaxStateMiB = (int?)settings.OptionalLong("MaxStateMiB", StateLimit.MinMiB, StateLimit.MaxMiB),
+                DefaultKeepDeadMs = settings.OptionalLong("DefaultKeepDeadMs", 0, RequestLimits.MaxDurationMs),
                 MemoryLimitMiB = memoryLimitMiB,
                 MaxClusterVersion = ActsAsNextRelease(configuration) ? ClusterVersions.TestOnly : ClusterVersions.Newest,
                 ShutdownDelayMs = DefaultShutdownDelayMs(configuration, http),

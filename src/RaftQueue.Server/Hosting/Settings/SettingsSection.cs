@@ -71,6 +71,12 @@ internal sealed class SettingsSection(IConfigurationSection section)
         return isNumber && number >= min && number <= max ? number : throw Invalid(name, value, expected);
     }
 
+    public long? OptionalLong(string name, long min, long max)
+    {
+        _known.Add(name);
+        return Has(name) ? Long(name, min, max) : null;
+    }
+
     /// <summary>
     /// Sets each property that has a <see cref="RangeAttribute"/> from the setting of the same name. The property's current value
     /// is the default.

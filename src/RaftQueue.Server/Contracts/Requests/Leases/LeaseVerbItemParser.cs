@@ -17,7 +17,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
 
     private static readonly Dictionary<LeaseVerb, Fields> Names = new()
     {
-        [LeaseVerb.Ack] = new("token", "result", "then", "logs"),
+        [LeaseVerb.Ack] = new("token", "result", "then", "logs", "unlessCancelled"),
         [LeaseVerb.Nack] = new(
             "token",
             "error",
@@ -193,7 +193,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
                 if (FieldReading.TryTakeDiagnostic(ref reader, _errors, name, out ReadOnlySpan<byte> error))
                     draft.Update.Error = TextRules.Truncate(error, limits.ErrorBytes);
                 break;
-            case "dead" or "started" or "progressed" or "thenOnlyIfDead":
+            case "dead" or "started" or "progressed" or "thenOnlyIfDead" or "unlessCancelled":
                 SetFlag(ref draft.Update, name, FieldReading.Bool(ref reader, _errors, name) ?? false);
                 break;
             case "leaseMs":
@@ -251,6 +251,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             update.Started = value;
         else if (name == "progressed")
             update.Resume.Progressed = value;
+        else if (name == "unlessCancelled")
+            update.UnlessCancelled = value;
         else
             update.ThenOnlyIfDead = value;
     }

@@ -1,0 +1,75 @@
+using System.Text.Json.Nodes;
+using RaftQueue.Primitives;
+using RaftQueue.Server.Tests.LongJobs;
+
+namespace RaftQueue.Server.Tests.Rules;
+
+/// <summary>A cluster whose nodes were updated, but whose version is still 4.</summary>
+public sealed class Version4Tests
+{
+    private const string Ack = "{'acks':[{'token':'TOKEN','unlessCancelled':true}]}";
+
+    [Theory]
+    [InlineData("PUT /v1/queues/q", "{'onDead':'hold'}", "onDead")]
+    [InlineData("PATCH /v1/queues/q", "{'onDead':'continue'}", "onDead")]
+    [InlineData("GET /v1/jobs?holdsGroup=true", null, "holdsGroup")]
+    [InlineData("GET /v1/jobs?unreadMessages=true", null, "unreadMessages")]
+    [InlineData("GET /v1/dead/reasons?holdsGroup=true", null, "holdsGroup")]
+    [InlineData("POST /v1/jobs/bulk", "{'filter':{'holdsGroup':true},'action':'cancel'}", "holdsGroup")]
+    [InlineData("POST /v1/jobs/bulk", "{'filter':{'unreadMessages':true},'action':'delete'}", "unreadMessages")]
+    [InlineData("POST /v1/leases/ack", Ack, "unlessCancelled")]
+    [InlineData("POST /v1/leases", $"{{'queues':['q'],'finish':{Ack}}}", "unlessCancelled")]
+    public Task ANewInputNeedsTheUpgrade(string request, string? body, string name) =>
+        RunAsync(node =>
+        {
+            string id = node.Enqueue("q");
+            body = body?.Replace("TOKEN", (string?)node.Lease("q")!["lease"]!["token"], StringComparison.Ordinal);
+            string before = node.State(id);
+            JsonNode problem = node.Send(request, body).Json;
+            Assert.Equal(("upgrade_required", before), ((string?)problem["code"], node.State(id)));
+            Assert.Contains(name, (string?)problem["detail"], StringComparison.Ordinal);
+
+            Upgrade(node);
+            node.Ok(request, body);
+        });
+
+    [Fact]
+    public Task RequestsThatUseNoNewRuleAreAccepted() =>
+        RunAsync(node =>
+        {
+            node.Ok("PUT /v1/queues/q", "{'concurrency':3,'deadLetterQueue':'dead','onDead':null}");
+            string settings = node.Ok("GET /v1/queues/q")["settings"]!.ToJsonString();
+            Assert.Equal("""{"concurrency":3,"deadLetterQueue":"dead"}""", settings);
+            node.Ok("PUT /v1/queues/q", settings);
+            node.Ok("PATCH /v1/queues/q", "{'onDead':null}");
+            node.Enqueue("q");
+            node.Accepted("ack", node.Lease("q"), "'unlessCancelled':false");
+        });
+
+    [Theory]
+    [InlineData(null, 200)]
+    [InlineData(14 * LongJobNode.DayMs, 404)]
+    public Task AJobThatIsDeadAtTheUpgradeStaysUnlessTheDefaultIsSet(long? defaultMs, int status) =>
+        LongJobNode.RunAsync(
+            1,
+            options => (defaultMs is { } set ? options with { DefaultKeepDeadMs = set } : options) with { MaxClusterVersion = 4 },
+            node =>
+            {
+                string id = node.Enqueue("q");
+                node.Accepted("nack", node.Lease("q"), "'dead':true");
+                Upgrade(node);
+                node.Advance(21 * LongJobNode.DayMs);
+                Assert.Equal(status, node.Send($"GET /v1/jobs/{id}").Status);
+            }
+        );
+
+    private static Task RunAsync(Action<LongJobNode> test) =>
+        LongJobNode.RunAsync(2, static options => options with { MaxClusterVersion = 4 }, test);
+
+    private static void Upgrade(LongJobNode node)
+    {
+        node.Node.Restart(static options => options with { MaxClusterVersion = ClusterVersions.Newest });
+        node.Node.Complete(Runtime.ClusterUpgrade.RunAsync(node.Node.Server.Node));
+        node.Node.Settle();
+    }
+}

@@ -293,6 +293,9 @@ internal sealed class BulkOperations(
         // The dependents of such an approval would only be blocked again, and would hold their unique keys meanwhile.
         if (action == BulkAction.Retry && _state.Dependencies.Unmet.AnyRejected(job.Sequence))
             return false;
+        // The old version would overwrite the work of the latest one.
+        if (action == BulkAction.Retry && job.IsOutdated)
+            return false;
         if (action.IsMove())
             return action.AppliesTo(job.State) && TryMove(operation, queue, slot, ref job);
         if (!_operations.Matches(operation, job))

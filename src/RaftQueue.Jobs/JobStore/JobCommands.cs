@@ -107,6 +107,7 @@ internal sealed class JobCommands(
         }
 
         job.Attempt = 0;
+        job.IsOutdated = false;
         job.Version++;
         // A retried job is due immediately. The exception is a job that ended only because of a dependency: it keeps its original
         // due time if that is still in the future.

@@ -9,13 +9,16 @@ namespace RaftQueue.Jobs;
 /// cycles, and a job that waits here holds no group slot that an earlier one could need.
 /// </summary>
 /// <remarks>
-/// The key's index finds the holder, so only the other jobs of a line are listed here. A line is identified by a 47-bit hash. If
+/// The key's index finds the holder, so only the other jobs of a line are listed here. A line is identified by a 46-bit hash. If
 /// two collide, their jobs take turns as if they had one key.
 /// </remarks>
 internal sealed class KeyLines(ShardState state, StateChanges states) : JobStorePart(state)
 {
     // Each entry is (line, sequence, slot). A replacement has a second entry, in which the line has this bit set.
     private const long ReplacementsBit = 1;
+
+    // Marks the only entry of a dead replacement that is not outdated.
+    private const long DeadBit = 2;
 
     private readonly OrderedTree _tree = new(state.Pages, PageNumber.Root, RootPage.KeyLinesHeader);
 
@@ -123,6 +126,30 @@ internal sealed class KeyLines(ShardState state, StateChanges states) : JobStore
             Wake(holder);
     }
 
+    /// <summary>Notes how a replacement has ended. Its success outdates the earlier versions that are dead.</summary>
+    public void AddFinished(long slot, in JobRecord job)
+    {
+        if (!job.IsReplacement || job.IsOutdated)
+            return;
+        if (job.State == JobState.Dead)
+            _tree.Insert(DeadEntry(slot, job));
+        while (job.State == JobState.Succeeded && Next(LineOf(job) | DeadBit, after: 0) is { } id && id.Sequence < job.Sequence)
+        {
+            _entry.Work.AddSteps(1);
+            JobRecord dead = _jobs.Load(id.Slot);
+            RemoveFinished(id.Slot, dead);
+            _jobs.Save(id.Slot, dead with { IsOutdated = true });
+        }
+    }
+
+    public void RemoveFinished(long slot, in JobRecord job)
+    {
+        if (job is { IsReplacement: true, State: JobState.Dead })
+            _tree.Remove(DeadEntry(slot, job));
+    }
+
+    private TreeEntry DeadEntry(long slot, in JobRecord job) => new(LineOf(job) | DeadBit, (long)job.Sequence, slot);
+
     private static JobId? Earlier(JobId? one, JobId? other) => one is null || other?.Sequence < one?.Sequence ? other : one;
 
     private void Wake(long slot)
@@ -158,5 +185,6 @@ internal sealed class KeyLines(ShardState state, StateChanges states) : JobStore
 
     private long LineOf(in JobRecord job) => LineOf(job.Queue, _jobs.Rare(job).UniqueKey);
 
-    private long LineOf(uint queue, ReadOnlySpan<byte> key) => (long)(_keys.HashOf(queue, key) >> 16) & ~ReplacementsBit;
+    private long LineOf(uint queue, ReadOnlySpan<byte> key) =>
+        (long)(_keys.HashOf(queue, key) >> 16) & ~(ReplacementsBit | DeadBit);
 }

@@ -86,6 +86,7 @@ internal sealed class StateChanges : JobStorePart
     public void EnterFinished(QueueState queue, long slot, ref JobRecord job)
     {
         _state.Retention.Begin(slot, job);
+        Lines.AddFinished(slot, job);
         if (job.HoldsGroup)
             Places.AddDeadHolder(queue, slot, job);
         _jobs.PushBack(ref CountFinished(queue, job, 1), slot, ref job);
@@ -95,6 +96,7 @@ internal sealed class StateChanges : JobStorePart
     private void LeaveFinished(QueueState queue, long slot, ref JobRecord job)
     {
         _state.Retention.End(slot, job);
+        Lines.RemoveFinished(slot, job);
         if (job.HoldsGroup)
             Places.RemoveDeadHolder(queue, slot, job);
         if (job.State != JobState.Dead)

@@ -20,7 +20,7 @@ public sealed class BackgroundStepTests : IDisposable
     [Trait("Category", "Long")]
     public void ARequestDoesNoWorkForAnOperation(string operation)
     {
-        _shard.EnqueueMany("q", Jobs, new PlainJob { IsDead = true });
+        _shard.EnqueueMany("q", Jobs, new PlainJob { IsDead = true, KeepDeadMs = 60_000 });
         _shard.Enqueue("other", new PlainJob());
         long alone = RecordAccessesOfAnEnqueue();
         (CommandType type, byte[] body) = operation switch
@@ -126,8 +126,8 @@ public sealed class BackgroundStepTests : IDisposable
     /// <summary>Lets the retention of all jobs end at once, of which the first entry removes a thousand.</summary>
     private void BeginRetentionBacklog()
     {
-        _shard.EnqueueMany("q", Jobs, new PlainJob { IsDead = true });
-        _shard.Advance(new ReplicatedSettings().DefaultKeepDeadMs);
+        _shard.EnqueueMany("q", Jobs, new PlainJob { IsDead = true, KeepDeadMs = 60_000 });
+        _shard.Advance(60_000);
         Assert.Equal(Jobs - JobLimits.TimersPerEntry, _shard.Store.JobCount);
     }
 

@@ -46,7 +46,7 @@ internal static class ByteRecount
             if (job.Has(JobFlags.Ghost))
                 continue;
             states.Add(job.State);
-            if (job.State == JobState.Succeeded)
+            if (job is { State: JobState.Succeeded, HasUnreadMessages: false })
                 jobs.Add((state.Queues.At(job.Queue).Name, state.Bytes.Of(job)));
         }
 
@@ -64,17 +64,21 @@ internal static class ByteRecount
     private static List<(byte[] Queue, long Bytes)> OfJobs(ShardState state)
     {
         List<(byte[], long)> parts = [];
-        HashSet<(uint Queue, BlobRef Result)> results = [];
+        HashSet<(uint Queue, BlobRef Result, long Record)> results = [];
         for (long slot = 0; (slot = state.Jobs.Next(slot, state.Jobs.HighWater)) != 0; )
         {
             JobRecord job = state.Jobs.Load(slot);
             (BlobRef log, BlobRef resumeState) = state.Jobs.Run.BlobsOf(job.Run);
             long bytes = 128 + job.Payload.Length + job.Rare.Length + job.Run.Length + log.Length + resumeState.Length;
+            bytes += state.Mailboxes.BytesOf(job);
             var dependencies = new StoredDependencies(state.Jobs.Rare(job).DependsOn);
             for (int i = 0; i < dependencies.Count && !job.Has(JobFlags.Ghost); i++)
             {
-                BlobRef result = state.Dependencies[dependencies[i]].FinalOutcome;
-                bytes += 64 + (results.Add((job.Queue, result)) ? result.Length : 0);
+                DependencyRecord record = state.Dependencies[dependencies[i]];
+                bool isFirst = results.Add(
+                    record.SharedResultLength > 0 ? (job.Queue, default, dependencies[i]) : (job.Queue, record.FinalOutcome, 0)
+                );
+                bytes += 64 + (isFirst && record.IsFinal ? state.Dependencies.ReadOutcome(record).Length : 0);
             }
 
             parts.Add((state.Queues.At(job.Queue).Name, bytes));

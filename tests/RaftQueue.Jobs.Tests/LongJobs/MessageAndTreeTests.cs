@@ -77,6 +77,7 @@ public sealed class MessageAndTreeTests
         shard.Run(CommandType.SendMessage, Send(id, "1", key: "first"));
         Assert.Empty(shard.Lease(Queue));
         shard.Run(CommandType.SendMessage, Send(id, "2"));
+        shard.Run(CommandType.Release, StoreState(shard.Lease(Queue)[0], """{"receives":{"a":{"message":"paid","index":1}}}"""));
         shard.Run(CommandType.Ack, Bodies.Ack([Assert.Single(shard.Lease(Queue))]));
         Assert.Equal(shard.Store.Tables.Root.JobBytes, shard.Store.Tables.Root.HistoryBytes);
         shard.Advance(86_400_000);

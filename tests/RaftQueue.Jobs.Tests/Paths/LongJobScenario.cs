@@ -29,6 +29,9 @@ internal abstract class LongJobScenario(int otherShard) : IDisposable
 
     protected JobDetails Details => Cluster.Read(Job);
 
+    /// <summary>The <see cref="Outcome"/> of a job that nothing has happened to.</summary>
+    protected virtual string Unchanged => "waits";
+
     /// <summary>Runs the scenario, and returns the word with which its cell must begin.</summary>
     public string Observe(string path) => FollowPath(path) ?? Outcome();
 
@@ -65,7 +68,8 @@ internal abstract class LongJobScenario(int otherShard) : IDisposable
             "dead-lettering" => Copy(DeadLetter),
             "move" => Copy(to => Send(CommandType.Bulk, Bodies.Bulk(BulkAction.Move, new ModelFilter { Queue = Queue }, to: to))),
             "`replace`" => Replace(),
-            "PATCH of the payload" => After(() => Change(ChangedFields.Payload)),
+            "PATCH of the payload" => ChangePayload(),
+            "PATCH of the payload and `resumeState`" => After(() => Change(ChangedFields.Payload | ChangedFields.ResumeState)),
             "PATCH of priority and due time" => After(() => Change(ChangedFields.Priority | ChangedFields.Schedule)),
             "PATCH of `resumeState`" => After(() => Change(ChangedFields.ResumeState)),
             "`expireAfterMs` elapses" => Expire(),
@@ -147,7 +151,7 @@ internal abstract class LongJobScenario(int otherShard) : IDisposable
         {
             if (Details.State == JobState.Dead)
                 Retry();
-            Assert.Equal("waits", Outcome());
+            Assert.Equal(Unchanged, Outcome());
             return "stays";
         }
 
@@ -180,6 +184,21 @@ internal abstract class LongJobScenario(int otherShard) : IDisposable
         );
         Assert.Equal("2", Details.Payload);
         return null;
+    }
+
+    private string? ChangePayload()
+    {
+        Begin(new PlainJob());
+        string result = Cluster.Run(
+            Queue,
+            CommandType.Change,
+            Bodies.Change(Job, ChangedFields.Payload, new() { Payload = "2" })
+        );
+        if (result.StartsWith("Ok", StringComparison.Ordinal))
+            return null;
+        Assert.StartsWith("HasResumeState", result, StringComparison.Ordinal);
+        Assert.Equal(Unchanged, Outcome());
+        return "rejected";
     }
 
     private void Change(ChangedFields fields) =>

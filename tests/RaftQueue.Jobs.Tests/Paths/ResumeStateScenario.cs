@@ -8,6 +8,8 @@ internal sealed class ResumeStateScenario(int otherShard) : LongJobScenario(othe
 {
     private static readonly ModelResume State = new(Large);
 
+    protected override string Unchanged => "kept";
+
     /// <summary>Neither the extend nor the release says that the job has started, so only the state ends the expiry.</summary>
     protected override void Begin(PlainJob job)
     {

@@ -21,7 +21,8 @@ internal struct JobRecord
     private const byte PriorityMask = 0x0f;
     private const byte HighSettingsMask = 0x30;
     private const byte ReplayedBit = 0x10;
-    private const byte StateMask = 0x0f;
+    private const byte StateMask = 0x07;
+    private const byte OutdatedBit = 0x08;
     private const byte ReplacementBit = 0x10;
     private const byte AwaitsPredecessorBit = 0x20;
     private const byte KeepsPlaceBit = 0x40;
@@ -115,6 +116,13 @@ internal struct JobRecord
     {
         readonly get => (_state & ReplacementBit) != 0;
         set => SetStateBit(ReplacementBit, value);
+    }
+
+    /// <summary>Whether the job is a dead replacement, and a later one has succeeded. Only a retry by id runs it again.</summary>
+    public bool IsOutdated
+    {
+        readonly get => (_state & OutdatedBit) != 0;
+        set => SetStateBit(OutdatedBit, value);
     }
 
     /// <summary>Whether the job is blocked until the earlier jobs with its unique key have finished.</summary>

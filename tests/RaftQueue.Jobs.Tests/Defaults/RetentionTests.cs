@@ -144,6 +144,7 @@ public sealed class RetentionTests
         using var q = new DefaultsShard(version);
         q.Set("keepFinished", 0L);
         JobId id = SucceedWithUnreadMessage(q);
+        Assert.Equal(stays, q[id] is not null);
         q.Wait(days: 21);
         Assert.Equal((stays, stays ? 1 : 0), (q[id] is not null, q.Counts.Unread));
         Assert.Equal(0, q.Shard.Store.HistoryBytes);

@@ -83,6 +83,8 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
                 "paused",
                 "counts",
                 "retrying",
+                "heldGroups",
+                "jobsWithUnreadMessages",
                 "oldestReadyAgeMs",
                 "heldBy",
                 "enqueuedTotal",

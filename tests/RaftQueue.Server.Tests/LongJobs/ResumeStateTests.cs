@@ -113,16 +113,16 @@ public sealed class ResumeStateTests
         });
 
     [Fact]
-    public Task TheLargestStateAndPayloadReachADeadLetterQueueInAnotherShard() => LongJobNode.RunAsync(3, node =>
+    public Task TheLargestStateAndPayloadMoveToAnotherShard() => LongJobNode.RunAsync(3, node =>
         {
             string largest = new('x', (1 << 20) - 2);
-            node.Ok("PUT /v1/queues/$a", "{'deadLetterQueue':'$b'}");
             for (int i = 0; i < 2; i++)
             {
                 node.Enqueue("$a", $"'payload':'{largest}'");
                 node.Accepted("nack", node.Lease("$a"), $"'dead':true,'resumeState':'{largest}'");
             }
 
+            node.Ok("POST /v1/jobs/bulk", "{'filter':{'queue':'$a'},'action':'move','to':'$b'}");
             node.Node.Restart();
             Assert.Single(node.Ok("GET /v1/jobs?queue=$b&fields=resumeState")["jobs"]!.AsArray());
             Assert.Equal(largest, (string?)node.Lease("$b")!["resumeState"]);

@@ -68,6 +68,7 @@ public sealed class ProgressTests
             Assert.Equal("dead 4 2", Counters(node.Job(id)));
 
             Assert.Equal("ready 0 0", Counters(node.Ok($"POST /v1/jobs/{id}/retry")));
+            node.Ok($"PATCH /v1/jobs/{id}", "{'resumeState':null}");
             node.Ok($"PATCH /v1/queues/{Queue}", $"{{'deadLetterQueue':'{Other}'}}");
             node.Accepted("nack", node.Lease(Queue), AtOnce);
             node.Accepted("nack", node.Lease(Queue));

@@ -67,7 +67,7 @@ public sealed class ReplacingTests
             (string id, string approval) = AwaitApproval(node);
             if (isApproved)
                 node.Ok($"POST /v1/jobs/{approval}/complete", "{'result':10}");
-            SetPayload(node, id, 9_999, patches);
+            SetPayload(node, id, 9_999, patches, ",'resumeState':null");
             Assert.Equal("ready", node.State(id));
             node.Node.Restart();
             node.Ok($"POST /v1/jobs/{approval}/complete", "{'result':10}");
@@ -95,7 +95,7 @@ public sealed class ReplacingTests
         {
             (string id, string approval) = AwaitApproval(node);
             node.Ok($"POST /v1/jobs/{approval}/complete", "{'error':'too much'}");
-            SetPayload(node, id, 5, patches: true);
+            SetPayload(node, id, 5, patches: true, ",'resumeState':null");
             Assert.Equal("ready", (string?)node.Ok($"POST /v1/jobs/{id}/retry")["state"]);
         });
 
@@ -183,10 +183,10 @@ public sealed class ReplacingTests
         return (id, approval);
     }
 
-    private static void SetPayload(LongJobNode node, string id, int payload, bool patches)
+    private static void SetPayload(LongJobNode node, string id, int payload, bool patches, string patchMembers = "")
     {
         if (patches)
-            node.Ok($"PATCH /v1/jobs/{id}", $"{{'payload':{payload}}}");
+            node.Ok($"PATCH /v1/jobs/{id}", $"{{'payload':{payload}{patchMembers}}}");
         else
             Assert.True((bool)node.Ok($"POST /v1/queues/{Own}/jobs", $"{{'payload':{payload},{Key}}}")["replaced"]!);
     }

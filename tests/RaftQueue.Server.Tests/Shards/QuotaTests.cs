@@ -104,7 +104,7 @@ public sealed class QuotaTests(QuotaTests.FourShards cluster) : IClassFixture<Qu
         await Admin.OkAsync($"POST /v1/queues/{queues[0]}/jobs", Large, ("Idempotency-Key", "k"));
 
         string text = new('x', 10_000);
-        Reply sqs = await Admin.SqsAsync("SendMessage", $$"""{"QueueUrl":"{{queues[3]}}","MessageBody":"{{text}}"}""");
+        Reply sqs = await Admin.SqsAsync("SendMessage", $$"""{"QueueUrl":"{{queues[2]}}","MessageBody":"{{text}}"}""");
         Assert.Equal("RequestThrottled", ApiClient.SqsOutcomeOf(sqs));
         Assert.Contains("history", sqs.Text, StringComparison.Ordinal);
         using var faktory = await Admin.ConnectAsync();
@@ -121,10 +121,10 @@ public sealed class QuotaTests(QuotaTests.FourShards cluster) : IClassFixture<Qu
     public async Task AnSqsRequestBeyondAQuotaIsNotAuditedAsDenied()
     {
         await Admin.OkAsync("PUT /v1/quotas/closed*", """{"maxQueues":0}""");
-        ApiClient producer = await Admin.CreateTokenAsync("closed-producer", "enqueue", "closed*");
-        Reply reply = await producer.SqsAsync("SendMessage", """{"QueueUrl":"closed","MessageBody":"m"}""");
+        ApiClient creator = await Admin.CreateTokenAsync("closed-creator", "operate", "closed*");
+        Reply reply = await creator.SqsAsync("CreateQueue", """{"QueueName":"closed"}""");
         Assert.Equal("OverLimit", ApiClient.SqsOutcomeOf(reply));
-        Assert.Empty(await Admin.AuditOfAsync("closed-producer"));
+        Assert.Equal("OverLimit", (string?)Assert.Single(await Admin.AuditOfAsync("closed-creator"))["outcome"]);
     }
 
     [Theory]

@@ -34,6 +34,7 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
     [Fact]
     public async Task AWorkerLearnsWhyItsReceiptHandleNoLongerWorks()
     {
+        await _admin.EnsureQueueAsync("my-lost");
         await _producer.SendTextAsync("my-lost", "m");
         JsonNode lost = await _worker.NextAsync("my-lost", visibilitySeconds: 0);
         JsonNode current = await _worker.NextAsync("my-lost");
@@ -45,6 +46,7 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
     [Fact]
     public async Task AWorkerDoesNotNeedAccessToTheDeadLetterQueue()
     {
+        await _admin.EnsureQueueAsync("my-failing");
         await _producer.SendTextAsync("my-failing", "withheld");
         await _worker.FailNextAsync("my-failing");
         await _admin.SetRedrivePolicyAsync("my-failing", "central-dead");
@@ -72,6 +74,7 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
     [Fact]
     public async Task AWorkerCancelsExpiredMessages()
     {
+        await _admin.EnsureQueueAsync("my-expiring");
         string id = await _producer.SendTextAsync("my-expiring", "m");
         await _worker.FailNextAsync("my-expiring");
         await _operator.PatchQueueAsync("my-expiring", """{"defaults":{"expireAfterMs":1}}""");
@@ -130,6 +133,7 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
     [InlineData("ChangeMessageVisibilityBatch", "their-e")]
     public async Task AForeignReceiptHandleFailsItsEntryAndTheResponseReportsWhatWasApplied(string action, string theirs)
     {
+        await _admin.EnsureQueueAsync("my-batch");
         string[] ids = [await _producer.SendTextAsync("my-batch", "m"), await _admin.SendTextAsync(theirs, "m")];
         JsonNode[] messages = [await _worker.NextAsync("my-batch"), await _admin.NextAsync(theirs)];
         Assert.Equal(Denied, await DeleteAsync("my-batch", messages[1]).ErrorAsync());
@@ -212,7 +216,7 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
     public async Task ProducersAndWorkersListTheirOwnQueues()
     {
         await _admin.CreateQueueAsync("their-listed");
-        await _producer.SendTextAsync("my-listed", "m");
+        await _producer.PostAsync("/v1/queues/my-listed/jobs", "{}");
         foreach (HttpClient client in new[] { _producer, _worker })
         {
             Reply listing = await client.JsonAsync("ListQueues", """{"QueueNamePrefix":""}""");
@@ -230,7 +234,7 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
     public async Task TheReadRoleDoesNotMakeAQueuePermanent(string action, string field)
     {
         string queue = $"my-implicit-{action}";
-        await _producer.SendTextAsync(queue, "m");
+        await _producer.PostAsync($"/v1/queues/{queue}/jobs", "{}");
         Assert.Contains(
             queue,
             (await _reader.JsonAsync(action, $$"""{"{{field}}":"{{queue}}"}""")).Text,

@@ -16,6 +16,15 @@ public sealed class AwsSdkTests(TestNode node) : IClassFixture<TestNode>, IDispo
     public void Dispose() => _sqs.Dispose();
 
     [Fact]
+    public async Task ASendToADeletedQueueThrows()
+    {
+        string queue = (await _sqs.CreateQueueAsync("net-deleted")).QueueUrl;
+        await _sqs.DeleteQueueAsync(queue);
+        await Assert.ThrowsAsync<QueueDoesNotExistException>(() => _sqs.SendMessageAsync(queue, "m"));
+        await Assert.ThrowsAsync<QueueDoesNotExistException>(() => _sqs.SendMessageBatchAsync(queue, [new("a", "m")]));
+    }
+
+    [Fact]
     public async Task MessagesAreRedrivenFromADeadLetterQueue()
     {
         string letters = (await _sqs.CreateQueueAsync("net-dead")).QueueUrl;

@@ -13,6 +13,7 @@ public sealed class BatchTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task BatchesWorkInTheJsonProtocol()
     {
+        await _http.EnsureQueueAsync("json");
         string address = _http.AddressOf("json");
         Reply sent = await _http.JsonAsync(
             "SendMessageBatch",
@@ -76,6 +77,7 @@ public sealed class BatchTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task BatchesWorkInTheQueryProtocol()
     {
+        await _http.EnsureQueueAsync("form");
         const string Queue = "/000000000000/form";
         Reply sent = await _http.FormAsync(
             "Action=SendMessageBatch&SendMessageBatchRequestEntry.1.Id=a&SendMessageBatchRequestEntry.1.MessageBody=one"
@@ -128,6 +130,7 @@ public sealed class BatchTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task ABatchOfMoreThanAThousandEntriesIsRejected()
     {
+        await _http.EnsureQueueAsync("many");
         var entries = new JsonArray([
             .. Enumerable.Range(0, 1001).Select(i => (JsonNode)new JsonObject { ["Id"] = $"{i}", ["MessageBody"] = "m" }),
         ]);

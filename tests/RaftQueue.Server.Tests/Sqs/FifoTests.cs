@@ -42,6 +42,7 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task ADuplicateMessageIsDeliveredOnce()
     {
+        await _http.EnsureQueueAsync("twice.fifo");
         Reply first = await SendAsync("twice.fifo", "one", "g", "same");
         Reply second = await SendAsync("twice.fifo", "other", "h", "same");
         Assert.Equal((200, "MessageId", "SequenceNumber"), (second.Status, Same("MessageId"), Same("SequenceNumber")));
@@ -76,6 +77,7 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     [Trait("Category", "Long")]
     public async Task ALateDeleteStillDeletesTheMessage()
     {
+        await _http.EnsureQueueAsync("late.fifo");
         await SendAsync("late.fifo", "slow", "g", "1");
         await SendAsync("late.fifo", "next", "g", "2");
         JsonNode first = (await _http.ReceiveAsync("late.fifo", ""","VisibilityTimeout":1"""))!;
@@ -88,10 +90,12 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task ARepeatedReceiveReplaysTheLostResponse()
     {
+        await _http.EnsureQueueAsync("lost.fifo");
         await SendAsync("lost.fifo", "m", "g", "1");
         string request = $$"""{"QueueUrl":"{{_http.AddressOf("lost.fifo")}}"}""";
         Reply lost = await _http.JsonAsync("ReceiveMessage", request, ("amz-sdk-invocation-id", "5f1c"));
         Reply repeated = await _http.JsonAsync("ReceiveMessage", request, ("amz-sdk-invocation-id", "5f1c"));
+        Assert.Single(lost.Json["Messages"]!.AsArray());
         Assert.Equal(lost.Text, repeated.Text);
         Assert.Equal("{}", (await _http.JsonAsync("ReceiveMessage", request, ("amz-sdk-invocation-id", "5f1d"))).Text);
     }
@@ -102,6 +106,7 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("standard", ""","MessageDeduplicationId":"1" """, "InvalidParameterValue")]
     public async Task FifoParametersAreValidatedAgainstTheQueueType(string queue, string more, string error)
     {
+        await _http.EnsureQueueAsync(queue);
         Reply reply = await _http.JsonAsync(
             "SendMessage",
             $$"""{"QueueUrl":"{{_http.AddressOf(queue)}}","MessageBody":"m"{{more}}}"""
@@ -124,6 +129,7 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task AGroupDoesNotBlockMessagesInAStandardQueue()
     {
+        await _http.EnsureQueueAsync("tenants");
         for (int i = 0; i < 3; i++)
             await _http.JsonAsync(
                 "SendMessage",
@@ -137,6 +143,7 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task TheGroupsOfAStandardQueueTakeTurnsAndAnInvisibleMessageHoldsUpNothing()
     {
+        await _http.EnsureQueueAsync("fair");
         foreach (string body in new[] { "a1", "a2", "a3", "b1", "b2" })
             await SendAsync("fair", body, group: body[..1], id: null);
         Assert.Equal("5", await _http.AttributeAsync("fair", "ApproximateNumberOfMessages"));

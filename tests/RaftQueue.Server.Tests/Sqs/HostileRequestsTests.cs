@@ -50,6 +50,7 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
     [InlineData("Nothing", "{}", "InvalidAction")]
     public async Task InvalidJsonRequestsGetSqsErrors(string action, string body, string error)
     {
+        await _http.EnsureQueueAsync("q");
         Reply reply = await _http.JsonAsync(action, body);
         Assert.Equal((400, $"com.amazonaws.sqs#{error}"), (reply.Status, reply.Json["__type"]!.GetValue<string>()));
         Assert.NotEqual("", reply.Json["message"]!.GetValue<string>());
@@ -66,6 +67,7 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
     [InlineData("Action=SendMessage&QueueUrl=q&MessageBody=m&MessageAttribute.1.Name=x", "MissingParameter")]
     public async Task InvalidQueryRequestsGetSqsErrors(string form, string error)
     {
+        await _http.EnsureQueueAsync("q");
         Reply reply = await _http.FormAsync(form);
         Assert.Equal((400, error), (reply.Status, reply.Xml("Code")));
     }
@@ -73,6 +75,7 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
     [Fact]
     public async Task AnOversizedMessageIsRejected()
     {
+        await _http.EnsureQueueAsync("q");
         Reply reply = await _http.JsonAsync(
             "SendMessage",
             $$"""{"QueueUrl":"q","MessageBody":"{{new string('x', (1 << 20) + 1)}}"}"""

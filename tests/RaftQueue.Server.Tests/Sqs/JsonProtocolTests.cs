@@ -96,6 +96,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     public async Task AttributesRoundTrip(int length)
     {
         string queue = $"attributes-{length}";
+        await _http.EnsureQueueAsync(queue);
         string text = new('x', length);
         Reply sent = await _http.JsonAsync(
             "SendMessage",
@@ -168,6 +169,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task AnAttributeCanSetTheDelay()
     {
+        await _http.EnsureQueueAsync("far");
         string request =
             $$$"""{"QueueUrl":"{{{_http.AddressOf("far")}}}","MessageBody":"m","DelaySeconds":0,"MessageAttributes":{"RaftQueue.DelayMs":{"DataType":"Number","StringValue":"VALUE"} } }""";
         Reply sent = await _http.JsonAsync("SendMessage", request.Replace("VALUE", "7200000", StringComparison.Ordinal));

@@ -72,6 +72,7 @@ public sealed class MessageParameterTests(TestNode node) : IClassFixture<TestNod
     [InlineData("visible.fifo", ""","MessageGroupId":"g","MessageDeduplicationId":"1" """)]
     public async Task AReceiptHandleDeletesAMessageThatItMadeVisible(string queue, string fields)
     {
+        await _http.EnsureQueueAsync(queue);
         Reply sent = await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"{{queue}}","MessageBody":"m"{{fields}}}""");
         JsonNode message = await _http.FailNextAsync(queue);
 
@@ -87,6 +88,7 @@ public sealed class MessageParameterTests(TestNode node) : IClassFixture<TestNod
     [Fact]
     public async Task ALateFifoDeleteIsASuccessForDependents()
     {
+        await _http.EnsureQueueAsync("parent.fifo");
         Reply sent = await _http.JsonAsync(
             "SendMessage",
             """{"QueueUrl":"parent.fifo","MessageBody":"m","MessageGroupId":"g","MessageDeduplicationId":"1"}"""
@@ -109,12 +111,15 @@ public sealed class MessageParameterTests(TestNode node) : IClassFixture<TestNod
     private static void AssertError(string name, Reply reply) =>
         Assert.Equal((400, $"com.amazonaws.sqs#{name}"), (reply.Status, reply.Json["__type"]?.GetValue<string>()));
 
-    private Task<Reply> SendAsync(string queue, string field, string name, string type, string value) =>
-        _http.JsonAsync(
+    private async Task<Reply> SendAsync(string queue, string field, string name, string type, string value)
+    {
+        await _http.EnsureQueueAsync(queue);
+        return await _http.JsonAsync(
             "SendMessage",
             $$"""
             {"QueueUrl":"{{queue}}","MessageBody":"m",
              "{{field}}":{"{{name}}":{"DataType":"{{type}}","StringValue":"{{value}}"} } }
             """
         );
+    }
 }

@@ -18,7 +18,7 @@ public sealed class OutageTests
         await http.CreateQueueAsync("permanent");
         // The listing needs many rounds of replication for this many implicit queues.
         foreach (int[] chunk in Enumerable.Range(0, 2000).Chunk(100))
-            await Task.WhenAll(chunk.Select(i => http.SendTextAsync($"implicit-{i:D4}", "m")));
+            await Task.WhenAll(chunk.Select(i => http.PostAsync($"/v1/queues/implicit-{i:D4}/jobs", "{}")));
 
         Task<Reply> listing = http.JsonAsync("ListQueues", "{}");
         while (!listing.IsCompleted && !await IsPermanentAsync("implicit-0000"))
@@ -84,7 +84,7 @@ public sealed class OutageTests
         Task<Reply>[] held =
         [
             http.JsonAsync("CreateQueue", """{"QueueName":"made"}"""),
-            http.JsonAsync("SendMessage", """{"QueueUrl":"q","MessageBody":"in time"}"""),
+            http.JsonAsync("SendMessage", """{"QueueUrl":"before","MessageBody":"in time"}"""),
             http.JsonAsync("DeleteMessage", """{"QueueUrl":"q","ReceiptHandle":"0000000000000g000000000001.1"}"""),
             http.JsonAsync("ReceiveMessage", """{"QueueUrl":"other","WaitTimeSeconds":15}"""),
         ];
@@ -92,6 +92,6 @@ public sealed class OutageTests
         Assert.All(held, request => Assert.False(request.IsCompleted));
         await nodes.StartAsync(2);
         Assert.Equal([200, 200, 200, 200], (await Task.WhenAll(held)).Select(reply => reply.Status));
-        Assert.Equal("in time", (await http.ReceiveAsync("q", ""","WaitTimeSeconds":5"""))!["Body"]!.GetValue<string>());
+        Assert.Equal("in time", (await http.ReceiveAsync("before", ""","WaitTimeSeconds":5"""))!["Body"]!.GetValue<string>());
     }
 }

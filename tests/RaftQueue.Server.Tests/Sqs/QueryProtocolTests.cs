@@ -78,6 +78,7 @@ public sealed class QueryProtocolTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task ErrorsAreXmlAsWell()
     {
+        await _http.EnsureQueueAsync("way");
         Reply missing = await _http.FormAsync("Action=SendMessage", "/000000000000/way");
         Assert.Equal((400, "Sender", "MissingParameter"), (missing.Status, missing.Xml("Type"), missing.Xml("Code")));
     }

@@ -32,7 +32,7 @@ public sealed class QueueExistenceTests(TestNode node) : IClassFixture<TestNode>
     public async Task AQueueThatWasShownExistsUntilItIsDeleted(string action)
     {
         string queue = $"shown-by-{action}";
-        await _http.SendTextAsync(queue, "m");
+        await _http.PostAsync($"/v1/queues/{queue}/jobs", "{}");
         Reply shown = await _http.CallAsync(action, Attribute(action == "ListQueues" ? "QueueNamePrefix" : "QueueName", queue));
         Assert.Contains(_http.AddressOf(queue), shown.Text, StringComparison.Ordinal);
         await _http.CallAsync("PurgeQueue", new { QueueUrl = queue });
@@ -84,9 +84,9 @@ public sealed class QueueExistenceTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AQueueThatASendCreatedTakesTheAttributesOfItsFirstCreation()
+    public async Task AQueueThatAJobCreatedTakesTheAttributesOfItsFirstCreation()
     {
-        await _http.SendTextAsync("early", "m");
+        await _http.PostAsync("/v1/queues/early/jobs", "{}");
         await _http.CallAsync("GetQueueUrl", new { QueueName = "early" });
         await _http.CreateQueueAsync("early", new { VisibilityTimeout = "600" });
         Assert.Equal("600", await _http.AttributeAsync("early", "VisibilityTimeout"));

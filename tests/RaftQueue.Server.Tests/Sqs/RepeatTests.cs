@@ -17,6 +17,7 @@ public sealed class RepeatTests(TestNode node) : IClassFixture<TestNode>
     )]
     public async Task ARetriedCallSendsOnce(string action, string body, string queue)
     {
+        await _http.EnsureQueueAsync(queue);
         string call = Guid.NewGuid().ToString();
         Reply first = await _http.JsonAsync(
             action,
@@ -44,6 +45,7 @@ public sealed class RepeatTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task ARetriedCallFromPhpSendsOnce()
     {
+        await _http.EnsureQueueAsync("php");
         (string Name, string Value) call = ("aws-sdk-invocation-id", "0cc175b9c0f1b6a831c399e269772661");
         for (int i = 0; i < 2; i++)
             Assert.Equal(200, (await _http.JsonAsync("SendMessage", """{"QueueUrl":"php","MessageBody":"m"}""", call)).Status);
@@ -54,6 +56,7 @@ public sealed class RepeatTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task AnInvalidInvocationIdIsIgnored()
     {
+        await _http.EnsureQueueAsync("odd");
         for (int i = 0; i < 2; i++)
             Assert.Equal(
                 200,

@@ -15,6 +15,7 @@ public sealed class RetentionTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task APoisonMessageBlocksItsGroupOnlyUntilItExpires()
     {
+        await _http.EnsureQueueAsync("poison.fifo");
         await _http.JsonAsync(
             "SendMessage",
             """{"QueueUrl":"poison.fifo","MessageBody":"poison","MessageGroupId":"g","MessageDeduplicationId":"1"}"""

@@ -6,7 +6,7 @@ namespace RaftQueue.Sqs.Tests;
 public sealed class TwoNodesTests
 {
     /// <summary>
-    /// Behind a load balancer, the next request may reach a node that has not yet applied the creation of the queue.
+    /// Behind a load balancer, the next request may reach a node that has not yet applied the creation or deletion of a queue.
     /// </summary>
     [Fact]
     [Trait("Category", "Long")]
@@ -34,6 +34,11 @@ public sealed class TwoNodesTests
                 $$"""{"QueueUrl":"made-{{i}}.fifo","MessageBody":"m","MessageGroupId":"g"}"""
             );
             Assert.True(sent.Status == 200, sent.Text);
+            await creator.CreateQueueAsync("deleted");
+            await sender.CallAsync("GetQueueUrl", new { QueueName = "deleted" });
+            await creator.CallAsync("DeleteQueue", new { QueueUrl = "deleted" });
+            Task<Reply> late = sender.CallAsync("SendMessage", new { QueueUrl = "deleted", MessageBody = "m" });
+            Assert.Equal("QueueDoesNotExist", await late.ErrorAsync());
 
             await creator.CreateQueueAsync($"found-{i}");
             Assert.Null(await sender.CallAsync("GetQueueUrl", new { QueueName = $"found-{i}" }).ErrorAsync());

@@ -60,6 +60,7 @@ public sealed class UnsupportedParameterTests(TestNode node) : IClassFixture<Tes
     public async Task AnUnknownParameterIsRejected(string action, string name, string fields)
     {
         string queue = $"{Guid.NewGuid():N}";
+        await _http.EnsureQueueAsync(queue);
         Reply reply = await _http.JsonAsync(action, $$"""{"QueueUrl":"{{queue}}",{{fields}}}""");
         Assert.Contains($"The parameter {name} is not supported", reply.Text, StringComparison.Ordinal);
         Assert.Null(await _http.ReceiveAsync(queue));
@@ -68,6 +69,7 @@ public sealed class UnsupportedParameterTests(TestNode node) : IClassFixture<Tes
     [Fact]
     public async Task AnUnknownParameterOfAFormIsRejected()
     {
+        await _http.EnsureQueueAsync("form");
         const string Send = "Action=SendMessage&QueueUrl=form&MessageBody=b&Timestamp=1&X-Amz-Date=1";
         Assert.Equal(200, (await _http.FormAsync(Send)).Status);
         Assert.Equal("InvalidParameterValue", (await _http.FormAsync(Send + "&Priority=1")).Xml("Code"));

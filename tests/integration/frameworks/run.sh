@@ -58,6 +58,7 @@ publish "$scratch/bin"
 wait "$npm" || abort "npm installs its packages" "$scratch/npm.log"
 start_dev "$scratch/data" --faktory "$FAKTORY_PORT" --restart
 
+"$rq" queues set nest --lease 30s >"$scratch/queue.log" 2>&1 || abort "the queue for NestJS is created" "$scratch/queue.log"
 start celery "${python[@]}" -m celery -A tasks worker --concurrency 2 --loglevel info
 celery=$!
 start nest "${node[@]}" nest.cjs work "$scratch/nest.runs"

@@ -40,9 +40,17 @@ internal static class SqsCalls
     public static string AddressOf(this HttpClient http, string queue) =>
         new Uri(http.BaseAddress!, $"/000000000000/{queue}").ToString();
 
-    /// <summary>Sends a message and returns its id.</summary>
+    /// <summary>Creates a queue if it is absent. Unlike CreateQueue, this sets no attribute.</summary>
+    public static async Task EnsureQueueAsync(this HttpClient http, string queue)
+    {
+        if ((await http.GetReplyAsync($"/v1/queues/{queue}")).Status == 404)
+            await http.PatchQueueAsync(queue, """{"defaults":{}}""");
+    }
+
+    /// <summary>Sends a message and returns its id. The queue is created if it is absent and the token may do so.</summary>
     public static async Task<string> SendTextAsync(this HttpClient http, string queue, string body)
     {
+        await http.EnsureQueueAsync(queue);
         Reply sent = await http.JsonAsync(
             "SendMessage",
             new JsonObject { ["QueueUrl"] = http.AddressOf(queue), ["MessageBody"] = body }.ToJsonString()

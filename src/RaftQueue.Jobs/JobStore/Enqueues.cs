@@ -23,7 +23,7 @@ internal sealed partial class Enqueues(
     private readonly List<JobId> _earlier = [];
     private readonly HashSet<int> _referenced = []; // The indexes of the command's jobs that later jobs depend on.
 
-    public NewJobKeys Keys { get; } = new(state, current);
+    public NewJobKeys Keys { get; } = new(state, states.Lines, current);
 
     /// <summary>
     /// The slot of the most recently enqueued job or, if its unique key was already taken, of the existing job with that key.

@@ -1,7 +1,7 @@
 namespace RaftQueue.Jobs;
 
 /// <summary>Determines the unique keys of the jobs in one list, finds their holders, and gives a new job its key.</summary>
-internal sealed class NewJobKeys(ShardState state, CurrentJobs current) : JobStorePart(state), IDisposable
+internal sealed class NewJobKeys(ShardState state, KeyLines lines, CurrentJobs current) : JobStorePart(state), IDisposable
 {
     private readonly DerivedKey _derived = new();
 
@@ -28,9 +28,12 @@ internal sealed class NewJobKeys(ShardState state, CurrentJobs current) : JobSto
     public long FindHolder(QueueState? queue, scoped in JobSpec spec) =>
         queue is not null && Of(queue, spec) is { IsEmpty: false } key ? current.FindHolder(queue, key) : 0;
 
-    /// <summary>Returns whether the job becomes the successor of its key's holder, because that is too late to replace.</summary>
+    /// <summary>Returns whether the job becomes the successor of its key's holder. Changes nothing.</summary>
     public bool Succeeds(scoped in JobSpec spec, long holder) =>
-        IsVersion(spec) && _jobs.Load(holder) is { State: JobState.Leased } job && !job.Has(JobFlags.KeyUntilWindow);
+        IsVersion(spec)
+        && _jobs.Load(holder) is var job
+        && KeyLines.MayHaveLine(job)
+        && (job.State == JobState.Leased || !lines.RunsLast(job));
 
     /// <inheritdoc cref="JobSpec.IsVersion"/>
     public bool IsVersion(scoped in JobSpec spec) => spec.IsVersion && _state.Gates.RunsLatestVersionLast;

@@ -52,8 +52,10 @@ internal sealed class Replacements(ShardState state, StateChanges states, JobLif
         long runAt = DueTime(job, spec);
         bool isBlocked = dependsOn is not null && _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None;
         job.IsReplacement |= spec.IsVersion && _state.Gates.RunsLatestVersionLast && KeyLines.MayHaveLine(job);
-        bool keepsPosition = runAt <= _entry.Now && !isBlocked && !states.Lines.MustWait(job);
-        long turn = keepsPosition && job is { State: JobState.Blocked, IsAwaiting: false } ? job.Previous : 0L;
+        bool keepsPosition = runAt <= _entry.Now && !isBlocked;
+        bool hasTurn =
+            job is { State: JobState.Blocked, IsAwaiting: false } && (job.Previous != Groups.FirstTurn || job.KeepsPlace);
+        long? turn = keepsPosition && hasTurn ? job.Previous : null;
         long blockedSinceMs = job.Next;
         // If each replacement sent the job to the back, it would never start while they arrive faster than the queue advances.
         bool staysReady = keepsPosition && job.State == JobState.Ready && job.Priority == (spec.Priority ?? 0);
@@ -74,8 +76,8 @@ internal sealed class Replacements(ShardState state, StateChanges states, JobLif
             _jobs.Save(slot, job);
         else if (isBlocked)
             states.Await(queue, slot, ref job);
-        else if (turn != 0)
-            states.Groups.WaitForTurn(queue, slot, ref job, turn, blockedSinceMs);
+        else if (turn is { } kept)
+            states.Groups.WaitForTurn(queue, slot, ref job, kept, blockedSinceMs);
         else
             states.Wait(queue, slot, ref job, retry: false);
         if (end is { } state)

@@ -80,6 +80,18 @@ internal sealed class KeyLines(ShardState state, StateChanges states) : JobStore
         return true;
     }
 
+    /// <summary>
+    /// Returns whether a key's holder is sure to run after the other jobs with that key, including dead versions. Otherwise it
+    /// cannot take the latest version: it cannot begin to wait for them, because one of them may be waiting for it.
+    /// </summary>
+    public bool RunsLast(in JobRecord holder) =>
+        _tree.Count == 0
+        || (
+            LineOf(holder) is var line
+            && Next(line, after: holder.IsReplacement ? holder.Sequence : 0) is null
+            && Next(line | DeadBit, holder.Sequence) is null
+        );
+
     public bool MustWait(in JobRecord job) => job.IsReplacement && PredecessorOf(job) is not null;
 
     /// <summary>Returns the first job of a job's line, if it is an earlier one.</summary>

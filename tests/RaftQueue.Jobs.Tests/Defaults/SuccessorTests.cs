@@ -199,6 +199,57 @@ public sealed class SuccessorTests
     }
 
     [Fact]
+    public void AVersionDoesNotMakeAChildWaitForItsParent()
+    {
+        using var q = new DefaultsShard();
+        q.Enqueue(Version(1, UniqueUntil.Leased));
+        var wait = new ModelItem(q.Lease())
+        {
+            FollowUps = [new("q", new PlainJob { Payload = "2", Key = "doc" })],
+            DependsOn = [new Dependency { EarlierJob = 0 }],
+        };
+        q.Run(CommandType.Release, ItemBodies.Of(CommandType.Release, [wait]));
+        q.Enqueue(Version(3));
+        Assert.Equal("2 1 3", q.Drain());
+    }
+
+    [Fact]
+    public void AVersionOutdatesADeadOneEvenIfAnOlderOneWasRetried()
+    {
+        using var q = new DefaultsShard();
+        q.Enqueue(Version(1));
+        JobId first = q.Kill(q.Lease());
+        q.Enqueue(Version(2));
+        q.Kill(q.Lease());
+        q.Retry(first);
+        q.Enqueue(Version(3));
+        Assert.Equal("1 3", q.Drain());
+        q.Redrive();
+        Assert.Empty(q.LeaseAll());
+    }
+
+    [Fact]
+    public void ADisplacedJobKeepsItsPositionWhenItIsReplaced()
+    {
+        using var q = new DefaultsShard();
+        q.Enqueue(new PlainJob { Payload = "1", Group = "g" });
+        JobId dead = q.Kill(q.Lease());
+        q.Enqueue(
+            new PlainJob
+            {
+                Payload = "4",
+                Group = "g",
+                DelayMs = 1,
+            }
+        );
+        q.Enqueue(Version(2, group: "g"));
+        q.Wait(days: 1);
+        q.Retry(dead);
+        q.Enqueue(Version(3, group: "g"));
+        Assert.Equal("1 3 4", q.Drain());
+    }
+
+    [Fact]
     public void ASuccessorNeedsRoomInItsQueue()
     {
         using var q = new DefaultsShard();

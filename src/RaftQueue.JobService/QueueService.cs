@@ -13,7 +13,7 @@ public sealed class QueueService(Node node)
     private static ReadOnlySpan<byte> EmptyMap => [0x80];
 
     /// <summary>Returns the rules of a queue's shard, as far as this node has applied its log.</summary>
-    public VersionGates GatesOf(byte[] queue) => new(node.ClusterVersionOf(QueueName.ShardOf(queue, node.Shards.Count)));
+    public VersionGates GatesOf(Caller caller, byte[] queue) => new(node.ClusterVersionOf(ShardOf(caller, queue)));
 
     /// <summary>Reads a queue's settings and counts as an encoded <see cref="QueueView"/>.</summary>
     public ValueTask<ReadOutcome> GetAsync(

@@ -52,7 +52,7 @@ internal static class Sending
     }
 
     private static bool RequiresQueue(ActionContext context, byte[] queue) =>
-        context.Cluster.Services.Queues.GatesOf(queue).HasPermanentQueues;
+        context.Cluster.Services.Queues.GatesOf(context.Caller, queue).HasPermanentQueues;
 
     private static void WriteSent(ReplyWriter reply, QueueState queue, NewMessage message, JobId id)
     {

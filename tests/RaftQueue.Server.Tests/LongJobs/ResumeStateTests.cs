@@ -78,10 +78,10 @@ public sealed class ResumeStateTests
 
     [Theory]
     [InlineData("{'resumeState':null}", false)]
-    [InlineData("{'payload':2}", false)]
+    [InlineData("{'payload':2,'resumeState':null}", false)]
     [InlineData("{'priority':2}", true)]
     [Trait("Category", "Long")]
-    public Task APatchClearsTheStateOnRequestOrWithANewPayload(string patch, bool isKept) => LongJobNode.RunAsync(1, node =>
+    public Task APatchClearsTheStateOnlyOnRequest(string patch, bool isKept) => LongJobNode.RunAsync(1, node =>
         {
             string id = node.Enqueue("$a");
             node.Accepted("nack", node.Lease("$a"), "'resumeState':1");

@@ -197,22 +197,25 @@ public interface IRaftQueueClient
     /// immediately, unless it is running: then it stays <see cref="JobState.Leased"/> with <see cref="JobInfo.CancelRequested"/>
     /// set.
     /// </summary>
-    /// <exception cref="RaftQueueException">The job has already succeeded or is dead (<c>wrong_state</c>).</exception>
+    /// <exception cref="RaftQueueException">
+    /// The job has already succeeded, or is dead and does not hold its group (<c>wrong_state</c>).
+    /// </exception>
     Task<JobInfo?> CancelAsync(string id, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Makes a dead, cancelled or succeeded job ready again and resets its attempt count. Returns null if the job does not exist.
     /// </summary>
     /// <exception cref="RaftQueueException">
-    /// The job is not finished, or has succeeded and has messages (<c>wrong_state</c>); or another job now holds its unique key
-    /// (<c>unique_conflict</c>).
+    /// The job is not finished, or has succeeded and has messages (<c>wrong_state</c>); or another job now holds its unique key,
+    /// or a replacement of the job has started (<c>unique_conflict</c>).
     /// </exception>
     Task<JobInfo?> RetryAsync(string id, CancellationToken cancellationToken = default);
 
     /// <summary>Updates a job. Returns the updated job, or null if it does not exist.</summary>
     /// <exception cref="RaftQueueException">
-    /// The job is leased, or a due time was given for a finished job (<c>wrong_state</c>); or the job has a different version
-    /// (<c>version_mismatch</c>).
+    /// The job is leased, a due time was given for a finished job, or a different payload needs
+    /// <see cref="JobChange.ClearResumeState"/> or <see cref="JobChange.Messages"/> (<c>wrong_state</c>); or the job has a
+    /// different version (<c>version_mismatch</c>).
     /// </exception>
     Task<JobInfo?> ChangeAsync(string id, JobChange change, CancellationToken cancellationToken = default);
 

@@ -78,7 +78,7 @@ public sealed partial class RaftQueueClient : IRaftQueueClient, IDisposable
         );
 
     /// <summary>
-    /// Preview. Like <see cref="RetryAsync"/>, but also accepts a job that has succeeded and has messages. A dead or cancelled
+    /// Like <see cref="RetryAsync"/>, but also accepts a job that has succeeded and has messages. A dead or cancelled
     /// job can only keep its messages.
     /// </summary>
     public Task<JobInfo?> RetryWithMessagesAsync(

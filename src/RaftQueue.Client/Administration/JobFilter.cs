@@ -139,6 +139,23 @@ public sealed record JobFilter
         init => field = Criterion(value);
     }
 
+    /// <summary>If true, matches only the dead jobs that their groups wait for. See <see cref="OnDead.Hold"/>.</summary>
+    [DisallowNull]
+    public bool? HoldsGroup
+    {
+        get;
+        init => field = Criterion(value);
+    }
+
+    /// <summary>If true, matches only jobs that have <see cref="JobInfo.UnreadMessages"/>.</summary>
+    [JsonPropertyName("unreadMessages")]
+    [DisallowNull]
+    public bool? HasUnreadMessages
+    {
+        get;
+        init => field = Criterion(value);
+    }
+
     /// <summary>
     /// Formats the filter as query parameters, each prefixed with <c>&amp;</c>. They use the JSON names, and a list becomes one
     /// parameter per item.

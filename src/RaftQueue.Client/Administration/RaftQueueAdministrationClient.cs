@@ -193,7 +193,7 @@ public class RaftQueueAdministrationClient : IDisposable
     /// group and unique key are freed, although its handler continues until the worker notices that the lease has ended.
     /// </summary>
     /// <exception cref="RaftQueueException">
-    /// The job has already succeeded or is dead (<c>wrong_state</c>).
+    /// The job has already succeeded, or is dead and does not hold its group (<c>wrong_state</c>).
     /// </exception>
     public virtual Task<JobInfo?> ForceCancelJobAsync(string id, CancellationToken cancellationToken = default) =>
         _api.FindAsync(

@@ -19,6 +19,7 @@ namespace RaftQueue.Client;
         typeof(SnakeCaseEnumConverter<MessageHandling>),
         typeof(SnakeCaseEnumConverter<Backoff>),
         typeof(SnakeCaseEnumConverter<QueueFullBehavior>),
+        typeof(SnakeCaseEnumConverter<OnDead>),
         typeof(SnakeCaseEnumConverter<OperationState>),
         typeof(SnakeCaseEnumConverter<BulkAction>),
         typeof(SnakeCaseEnumConverter<DayMatch>),

@@ -39,12 +39,13 @@ public sealed record JobChange
     public IReadOnlyList<string>? Tags { get; init; }
 
     /// <summary>
-    /// Whether to clear <see cref="JobInfo.ResumeState"/>, so that the next run starts over. A new payload also clears it.
+    /// Whether to clear <see cref="JobInfo.ResumeState"/>, so that the next run repeats all steps. Required with a different
+    /// payload if the job has a resume state.
     /// </summary>
     [JsonIgnore]
     public bool ClearResumeState { get; init; }
 
-    /// <summary>Preview. Required with a different payload if the job has messages.</summary>
+    /// <summary>Required with a different payload if the job has messages.</summary>
     public MessageHandling? Messages { get; init; }
 
     /// <summary>If set, the job is only changed if its <see cref="JobInfo.Version"/> has this value.</summary>

@@ -21,10 +21,27 @@ public sealed record JobInfo
     /// Why the job died: <c>expired</c> (not leased in time), <c>attempts</c> (none left), <c>nacked</c> (a worker failed it
     /// permanently), <c>dependency</c> (a job that it depends on died or was cancelled) or <c>external</c> (it was completed with
     /// an error). The reason is also set if the job was moved to a dead-letter queue. A <see cref="JobState.Blocked"/> job has
-    /// <c>dependency</c> while it waits for other jobs, and <c>external</c> while it waits to be completed. A ready job has
-    /// <c>limit</c> while a named rate or concurrency limit holds it back.
+    /// <c>dependency</c> while it waits for other jobs, <c>predecessor</c> while it waits for its <see cref="Predecessor"/>, and
+    /// <c>external</c> while it waits to be completed. A ready job has <c>limit</c> while a named rate or concurrency limit holds
+    /// it back.
     /// </summary>
     public string? Reason { get; init; }
+
+    /// <summary>
+    /// The id of the earlier job with the same unique key that must finish before this one starts, or null. See
+    /// <see cref="UniqueConflict.Replace"/>.
+    /// </summary>
+    public string? Predecessor { get; init; }
+
+    /// <summary>Whether the job is dead and its ordered group waits for it. See <see cref="OnDead.Hold"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HoldsGroup { get; init; }
+
+    /// <summary>
+    /// The number of messages that the job had not received when it succeeded. A job with any is retained like a dead job.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int UnreadMessages { get; init; }
 
     public int Priority { get; init; }
 

@@ -51,7 +51,10 @@ public abstract record JobSettings
     [JsonPropertyName("keepMs")]
     public TimeSpan? Keep { get; init; }
 
-    /// <summary>How long the job is retained after it dies.</summary>
+    /// <summary>
+    /// How long the job is retained after it dies, or succeeds with unread messages. By default, a job that failed stays until it
+    /// is retried or deleted, and one that expired stays for 14 days.
+    /// </summary>
     [JsonPropertyName("keepDeadMs")]
     public TimeSpan? KeepDead { get; init; }
 

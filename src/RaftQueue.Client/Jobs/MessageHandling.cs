@@ -1,8 +1,8 @@
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Preview. What happens to the messages of a job that gets a different payload, or runs again after it has succeeded. Requires
-/// cluster version 4.
+/// What happens to the messages of a job that gets a different payload, or runs again after it has succeeded. Requires cluster
+/// version 4.
 /// </summary>
 public enum MessageHandling
 {

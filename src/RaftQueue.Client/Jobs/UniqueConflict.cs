@@ -12,6 +12,9 @@ public enum UniqueConflict
     /// <summary>The enqueue fails with <c>unique_conflict</c>.</summary>
     Reject,
 
-    /// <summary>If the existing job is not leased, its payload and due time are replaced with those of the new job.</summary>
+    /// <summary>
+    /// The latest version runs last. A waiting job gets the payload and due time of the new one. If the existing job is running,
+    /// the new job runs after it, except with <see cref="UniqueUntil.Window"/>, which returns the running job unchanged.
+    /// </summary>
     Replace,
 }

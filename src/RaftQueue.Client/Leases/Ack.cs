@@ -11,4 +11,9 @@ public sealed record Ack(string Token, JsonText? Result = null)
 
     /// <summary>Lines to add to the job's log.</summary>
     public IReadOnlyList<NewLogLine>? Logs { get; init; }
+
+    /// <summary>
+    /// If true, a job whose cancellation was requested ends as cancelled, without its result. Requires cluster version 5.
+    /// </summary>
+    public bool? UnlessCancelled { get; init; }
 }

@@ -44,6 +44,6 @@ public sealed record Release(string Token)
     /// <inheritdoc cref="NewJob.OnDependencyFailure"/>
     public DependencyFailureBehavior? OnDependencyFailure { get; init; }
 
-    /// <summary>Preview. The message that ends the <see cref="Delay"/>, at once if the job already has it.</summary>
+    /// <summary>The message that ends the <see cref="Delay"/>, at once if the job already has it.</summary>
     public AwaitedMessage? AwaitMessage { get; init; }
 }

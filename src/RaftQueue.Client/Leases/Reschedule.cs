@@ -30,6 +30,6 @@ public sealed record Reschedule(string Token)
     /// <inheritdoc cref="Ack.Logs"/>
     public IReadOnlyList<NewLogLine>? Logs { get; init; }
 
-    /// <summary>Preview. The messages to drop. The job keeps the others, which are numbered from 0 again.</summary>
+    /// <summary>The messages to drop. The job keeps the others, which are numbered from 0 again.</summary>
     public IReadOnlyList<ReadMessageCount>? ReadMessages { get; init; }
 }

@@ -1,6 +1,6 @@
 namespace RaftQueue.Client;
 
-/// <summary>Preview. Sends messages to jobs, whose handlers read them with <c>ReceiveAsync</c>.</summary>
+/// <summary>Sends messages to jobs, whose handlers read them with <c>ReceiveAsync</c>.</summary>
 public interface IJobMessageSender
 {
     /// <summary>Stores a message for a job's handler to receive, now or later. The call does not wait for the handler.</summary>

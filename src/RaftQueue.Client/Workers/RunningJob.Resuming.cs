@@ -227,7 +227,7 @@ public sealed partial class RunningJob
     public Task SleepAsync(string name, TimeSpan duration) => GetOrCreateResumable().Waits.SleepAsync(name, duration);
 
     /// <summary>
-    /// Preview. Returns the job's next unread message with a name, even one that was sent before the job started, or null after
+    /// Returns the job's next unread message with a name, even one that was sent before the job started, or null after
     /// the timeout. Every later run gets the same outcome, except that a snooze or a death directly after a timeout makes it look
     /// again. The call waits as <see cref="SleepAsync"/> does, with the same rules.
     /// </summary>

@@ -6,7 +6,10 @@ public enum BulkAction
     /// <summary>A value from a newer server. A request that contains it is rejected with <c>invalid_request</c>.</summary>
     Unknown = -1,
 
-    /// <summary>Cancels unfinished jobs, and confirms the cancellation of jobs that a dependency cancelled.</summary>
+    /// <summary>
+    /// Cancels unfinished jobs, and confirms the cancellation of jobs that a dependency cancelled. With
+    /// <see cref="JobFilter.HoldsGroup"/>, it cancels the dead jobs that hold their groups.
+    /// </summary>
     Cancel,
 
     /// <summary>

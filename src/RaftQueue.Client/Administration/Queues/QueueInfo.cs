@@ -27,6 +27,12 @@ public sealed record QueueInfo
     /// <summary>The number of scheduled jobs that are waiting for a retry after a failed attempt.</summary>
     public long Retrying { get; init; }
 
+    /// <summary>The number of ordered groups that wait at a dead job. See <see cref="OnDead.Hold"/>.</summary>
+    public long HeldGroups { get; init; }
+
+    /// <summary>The number of succeeded jobs that have <see cref="JobInfo.UnreadMessages"/>.</summary>
+    public long JobsWithUnreadMessages { get; init; }
+
     /// <summary>
     /// How long the oldest ready job has waited, including jobs that a limit holds back. Null if no job is ready.
     /// </summary>

@@ -21,12 +21,17 @@ public sealed record QueueSettings
     /// <summary>What happens to an enqueue that would exceed <see cref="MaxJobs"/>.</summary>
     public QueueFullBehavior? OnFull { get; init; }
 
-    /// <summary>The queue that dead jobs are moved to.</summary>
+    /// <summary>
+    /// The queue that dead jobs are moved to. A job that has a resume state or dependencies, or holds its group, is not moved.
+    /// </summary>
     public string? DeadLetterQueue { get; init; }
+
+    /// <summary>What an ordered group does when one of its jobs dies. By default, it continues.</summary>
+    public OnDead? OnDead { get; init; }
 
     /// <summary>
     /// JSON pointers into the payload, such as <c>/customerId</c>. Their values form the unique key of each job that does not
-    /// specify one.
+    /// specify one. Only jobs of the same type are duplicates. If a field is missing, the whole payloads must be equal.
     /// </summary>
     public IReadOnlyList<string>? UniqueBy { get; init; }
 

@@ -10,6 +10,7 @@ import { Transport, type ApiRequest } from "./transport.js";
 import type {
   BulkFilter,
   CallOptions,
+  ClearResumeStateOptions,
   ClientArguments,
   ClientOptions,
   DeletionFilter,
@@ -32,7 +33,7 @@ import type { WorkerOptions } from "./types/worker-options.js";
 import type { StuckJob } from "./types/worker.js";
 import { Validator } from "./validator.js";
 import { copyValue } from "./values.js";
-import { decodePayload, encodeJob, encodeQuery, encodeSettings, requireFinite, segment } from "./wire.js";
+import { decodePayload, encodeJob, encodeNextRun, encodeQuery, encodeSettings, requireFinite, segment } from "./wire.js";
 import { stuckJobsOf } from "./worker/stuck.js";
 import { Worker } from "./worker/worker.js";
 
@@ -117,7 +118,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
    * retried too.
    *
    * @throws `RequestFailedError` with the code `job_not_found`, or `wrong_state` if the job is not in such a state. A succeeded
-   * job that has messages needs `messages` (preview): with `"keep"`, its handler receives them again.
+   * job that has messages needs `messages`: with `"keep"`, its handler receives them again.
    */
   async retryJob(id: string, { messages, ...options }: WriteOptions & { messages?: "keep" | "delete" } = {}): Promise<Job> {
     return decodePayload(await this.#post<Job>(`${jobPath(id)}/retry`, options, JSON.stringify({ messages })));
@@ -135,7 +136,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   }
 
   /**
-   * Preview. Stores a message for a job's handler to `receive`, now or later. The call does not wait for the handler.
+   * Stores a message for a job's handler to `receive`, now or later. The call does not wait for the handler.
    *
    * @throws `RequestFailedError` with the code `job_not_found`, `wrong_state` if the job has succeeded or was cancelled, or
    * `payload_too_large` if it would hold more than 1,000 messages or 4 MiB.
@@ -152,14 +153,15 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
    *
    * @throws `RequestFailedError` with the code `job_not_found`, or `wrong_state` if the job is running.
    */
-  async clearResumeState(id: string, { idempotencyKey = crypto.randomUUID(), signal }: WriteOptions = {}): Promise<Job> {
-    const body = '{"resumeState":null}';
+  async clearResumeState(id: string, options: ClearResumeStateOptions = {}): Promise<Job> {
+    const { payload, messages, idempotencyKey = crypto.randomUUID(), signal } = options;
+    const body = JSON.stringify({ ...encodeNextRun({ payload }), messages, resumeState: null });
     return decodePayload(await this.#transport.send<Job>({ method: "PATCH", path: jobPath(id), body, idempotencyKey, signal }));
   }
 
   /**
    * Cancels a job and returns it, or `undefined` if it does not exist. A running job stays `leased`, with `cancelRequested` set,
-   * until its handler ends. The call fails with the code `wrong_state` if the job has succeeded or is dead.
+   * until its handler ends. The call fails with the code `wrong_state` if the job has succeeded, or is dead and holds no group.
    *
    * With `force`, a running job is cancelled immediately, which frees its permits, its group and its unique key.
    */

@@ -16,7 +16,7 @@ from ._management.events import AsyncEventTransport, EventTransport, JobEvent
 from ._middleware.enqueuing import sending
 from ._middleware.middleware import Middleware, checked
 from ._models import EnqueuedJob, Job, JobLog, Json, Schedule, job_fields, parse_enqueued, parse_log, parse_schedule
-from ._options import Duration, JobOptions, NewJob, encode, encode_list, milliseconds, seconds, without_none
+from ._options import Duration, JobOptions, NewJob, encode, encode_list, milliseconds, replacement_json, seconds, without_none
 from ._tasks.enqueued_task import EnqueuedTask
 from ._tasks.task_call import TaskCall, resolve, typed
 from ._transport import Cluster, Transport, new_key, path_of
@@ -184,9 +184,19 @@ class AsyncClient(Management):
         body = encode(without_none({"result": result, "error": error}))
         return Job(**job_fields(await self._request("POST", path_of("jobs", job_id) + "/complete", body)))
 
-    async def clear_resume_state(self, job_id: str) -> Job:
-        """Makes the next run of a job start from the beginning. Fails with the code `wrong_state` if the job is running."""
-        return Job(**job_fields(await self._request("PATCH", path_of("jobs", job_id), encode({"resumeState": None}))))
+    async def clear_resume_state(
+        self, job_id: str, *, payload: Any = ..., messages: Literal["keep", "delete"] | None = None
+    ) -> Job:
+        """Makes the next run of a job start from the beginning. Fails with the code `wrong_state` if the job is running.
+
+        Args:
+            payload: Replaces the job's payload in the same request. It does not pass through middleware.
+            messages: Required with a different payload if the job has messages. With "keep", its handler receives them again.
+        """
+        change = {"resumeState": None, **without_none({"messages": messages})}
+        if payload is not ...:
+            change |= replacement_json(payload)
+        return Job(**job_fields(await self._request("PATCH", path_of("jobs", job_id), encode(change))))
 
     async def get_job_log(self, job_id: str) -> JobLog:
         """Returns what the job's attempts have logged."""
@@ -197,7 +207,7 @@ class AsyncClient(Management):
 
         With `force`, a running job is cancelled immediately, which frees its permits, its group and its unique key.
 
-        Fails with the code `wrong_state` if the job has already succeeded or died.
+        Fails with the code `wrong_state` if the job has already succeeded, or is dead and does not hold its group.
         """
         path = path_of("jobs", job_id) + ("?force=true" if force else "")
         return Job(**job_fields(await self._request("DELETE", path)))

@@ -48,6 +48,9 @@ class Job:
         failures: The attempts that have failed since the job last finished a step or moved a cursor. The job dies when this
             reaches `max_attempts`.
         runs: How often the job has been rescheduled or retried after a successful run.
+        predecessor: The id of the earlier job with the same unique key that must finish before this one starts.
+        holds_group: Whether the job is dead and its ordered group waits for it, because its queue has `on_dead="hold"`.
+        unread_messages: How many messages the job had not received when it succeeded. With any, it is retained like a dead job.
         external: Whether the job waits for `complete_job` instead of a worker.
         completed_by: The name of the token that completed an external job.
         expires_at: When a waiting external job times out.
@@ -85,6 +88,9 @@ class Job:
     completed_by: str | None
     expires_at: datetime | None
     resume_state: Any
+    predecessor: str | None = None
+    holds_group: bool = False
+    unread_messages: int = 0
     raw: Json = field(repr=False)
 
 
@@ -166,6 +172,9 @@ def job_fields(data: Json) -> dict[str, Any]:
         "completed_by": data.get("completedBy"),
         "expires_at": datetime.fromisoformat(data["expiresAt"]) if "expiresAt" in data else None,
         "resume_state": data.get("resumeState"),
+        "predecessor": data.get("predecessor"),
+        "holds_group": data.get("holdsGroup", False),
+        "unread_messages": data.get("unreadMessages", 0),
         "raw": data,
     }
 

@@ -25,7 +25,8 @@ class Unique:
 
     Attributes:
         until: How long the job holds the key. The default is `window` if `window` is set, and otherwise `finished`.
-        on_conflict: What happens if another job holds the key. The default, `return`, returns that job as a duplicate.
+        on_conflict: What happens if another job holds the key. The default, `return`, returns that job as a duplicate. With
+            `replace`, the latest version runs last: it updates a waiting job or, except with a window, runs after a running one.
         max_delay: With `replace`, the job is due no later than this long after its creation or the end of its latest run.
     """
 
@@ -74,7 +75,7 @@ class JobOptions(TypedDict, total=False):
     keep: Duration | None
     """How long the job is retained after it succeeded or was cancelled."""
     keep_dead: Duration | None
-    """How long the job is retained after it died."""
+    """How long the job is retained after it died. By default, a job that failed stays until it is retried or deleted."""
     depends_on: Sequence[str] | None
     """The ids of jobs that must succeed first. `#name` refers to an earlier job with that `ref`."""
     on_dependency_failure: Literal["die", "run"] | None
@@ -150,6 +151,13 @@ def payload_json(payload: object) -> Json:
     if isinstance(payload, bytes | bytearray | memoryview):
         return {"payloadBase64": base64.b64encode(payload).decode()}
     return {"payload": payload}
+
+
+def replacement_json(payload: object) -> Json:
+    """Like `payload_json`, but rejects None, for which the server would keep the current payload."""
+    if payload is None:
+        raise TypeError("None cannot replace a payload. Omit it, or use a value such as {}.")
+    return payload_json(payload)
 
 
 def job_json(payload: object, options: Mapping[str, object]) -> Json:

@@ -8,7 +8,7 @@ from typing import Any, cast
 
 from ._errors import PermanentError, StepError, native_field
 from ._models import Json
-from ._options import ENCODING_ERRORS, Duration, encode, is_duration, job_json, milliseconds, payload_json, timestamp
+from ._options import ENCODING_ERRORS, Duration, encode, is_duration, job_json, milliseconds, replacement_json, timestamp
 
 
 class RetryError(Exception):
@@ -42,13 +42,11 @@ class Reschedule:
     ) -> None:
         if (delay is None) == (run_at is None):
             raise TypeError("Pass either delay or run_at.")
-        if payload is None:
-            raise TypeError("None cannot replace a payload. Omit it, or use a value such as {}.")
         self._starts_over = start_over
         self._fields: Json = {"delayMs": milliseconds(delay)} if run_at is None else {"runAt": timestamp(run_at)}
         self._fields |= job_json(None, {"content_type": content_type, "priority": priority})
         if payload is not ...:
-            self._fields |= payload_json(payload)
+            self._fields |= replacement_json(payload)
 
 
 class Snooze:

@@ -172,7 +172,7 @@ class RunningJob(Job, StepMethods):
     ) -> Message[_T] | None: ...
 
     def receive(self, name: str, message_name: str, *, timeout: Duration, payload_type: Any = Any) -> Message[Any] | None:
-        """Preview. Returns the next unread message with this name, even one from before the job started, or None on a timeout.
+        """Returns the next unread message with this name, even one from before the job started, or None on a timeout.
 
         Every later run gets the same outcome, except that a snooze or a death directly after a timeout makes it look again. The
         call waits as `sleep` does, and has the same rules. In an `async def` handler, use `receive_async`.

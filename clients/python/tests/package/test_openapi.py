@@ -125,7 +125,7 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
             "LeaseRequest": "queues maxJobs leaseMs waitMs worker pullAheadMs prefetch finish orderedBatchTypes orderedBatchSize",
             "LeaseResult": "jobs results retryAfterMs",
             "LeasedJob.lease": "token fence expiresAt remainingMs timeoutMs blocksOthers",
-            "Ack": "token result logs then",
+            "Ack": "token result logs then unlessCancelled",
             "Nack": "token error delayMs dead logs then thenOnlyIfDead resumeState resumeSequence progressed",
             "Extends.extends": "token leaseMs progress progressSequence logs "
             "resumeState resumePatch resumeBase resumeSequence progressed",

@@ -127,6 +127,28 @@ class LocalNodeTests(unittest.TestCase):
             [(job.state, job.attempt) for job in (self.client.get_job(job.id) for job in jobs)],
         )
 
+    def test_drain_runs_successors_and_leaves_a_held_group_until_it_is_released(self):
+        replace, runs = raftqueue.Unique("document", on_conflict="replace"), []
+
+        @self.worker.handler()
+        def run(job):
+            runs.append(job.payload)
+            if job.payload == "old":
+                self.client.enqueue(self.queue, "new", unique=replace)
+            elif job.payload == "bad":
+                raise raftqueue.PermanentError("Invalid")
+
+        self.client.enqueue(self.queue, "old", unique=replace)
+        self.node.drain(self.worker, PATIENCE_SECONDS)
+        self.client.put_queue(self.queue, on_dead="hold")
+        self.client.enqueue_many(self.queue, [raftqueue.NewJob(payload, group="ada") for payload in ("bad", "held")])
+        with self.assertLogs("raftqueue"):
+            self.node.drain(self.worker, PATIENCE_SECONDS)
+        self.assertEqual(["old", "new", "bad"], runs)
+        self.client.update_queue(self.queue, on_dead="continue")
+        self.node.drain(self.worker, PATIENCE_SECONDS)
+        self.assertEqual("held", runs[-1])
+
     def test_drain_reports_a_timeout_and_a_worker_that_cannot_run(self):
         self.client.put_limit(self.queue, concurrency=0)
         self.client.enqueue(self.queue, limits=[self.queue])

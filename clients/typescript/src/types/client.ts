@@ -69,6 +69,13 @@ export interface SendOptions extends WriteOptions {
   key?: string;
 }
 
+export interface ClearResumeStateOptions extends WriteOptions {
+  /** Replaces the job's payload in the same request. It passes through neither middleware nor the job type's schema. */
+  payload?: unknown;
+  /** Required with a different payload if the job has messages. With `keep`, its handler receives them again. */
+  messages?: "keep" | "delete";
+}
+
 export interface EnqueueOptions extends WriteOptions {
   /** How long to wait for room in a full queue that has `onFull: "wait"`. Default: 10,000. */
   waitMs?: number;
@@ -101,6 +108,10 @@ export interface JobFilter {
   holdsLimit?: string;
   /** Whether the job waits for another attempt after a failure. */
   retrying?: boolean;
+  /** Selects the dead jobs that their groups wait for. */
+  holdsGroup?: true;
+  /** Selects the jobs that have succeeded with unread messages. */
+  unreadMessages?: true;
   /** The order of the times of the enqueues. Default: `oldest`. */
   order?: "oldest" | "newest";
 }
@@ -112,11 +123,13 @@ export interface WaitOptions extends CallOptions {
 
 type FinishedState = "succeeded" | "dead" | "cancelled";
 
+type FinishedField = "holdsGroup" | "unreadMessages";
+
 /** Limits a bulk operation to the jobs that match all of the given fields. */
-export type BulkFilter = Omit<JobFilter, "queue" | "state" | "holdsLimit" | "retrying" | "order" | "tree">;
+export type BulkFilter = Omit<JobFilter, "queue" | "state" | "holdsLimit" | "retrying" | "order" | "tree" | FinishedField>;
 
 /** Selects the finished jobs that match all of the given fields. */
-export interface DeletionFilter extends BulkFilter {
+export interface DeletionFilter extends BulkFilter, Pick<JobFilter, FinishedField> {
   state?: FinishedState | readonly FinishedState[];
 }
 

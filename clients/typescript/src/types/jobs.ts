@@ -21,7 +21,10 @@ export interface JobOptions {
     /** How long the job holds the key. `window` needs `windowMs`. Default: `finished`. */
     until?: "leased" | "finished" | "window";
     windowMs?: number;
-    /** What happens if another job holds the key. Default: `return`, which returns that job with `duplicate` set. */
+    /**
+     * What happens if another job holds the key. Default: `return`, which returns that job with `duplicate` set. With `replace`,
+     * the latest version runs last: it updates a waiting job or, except with a window, runs after a running one.
+     */
     onConflict?: "return" | "reject" | "replace";
     /** With `replace`, the job is due no later than this long after its creation or the end of its latest run. */
     maxDelayMs?: number;
@@ -38,7 +41,7 @@ export interface JobOptions {
   timeoutMs?: number;
   /** How long a succeeded or cancelled job is retained. Default: one hour. */
   keepMs?: number;
-  /** How long a dead job is retained. Default: 14 days. */
+  /** How long a dead job is retained. Default: until it is retried or deleted if it failed, and 14 days if it expired. */
   keepDeadMs?: number;
   /** Labels by which jobs can be filtered. */
   tags?: readonly string[];
@@ -91,7 +94,13 @@ export interface Job<Payload = unknown> {
   contentType?: string;
   state: JobState;
   /** Why the job died, or why it is waiting. */
-  reason?: "expired" | "attempts" | "nacked" | "dependency" | "limit" | "external";
+  reason?: "expired" | "attempts" | "nacked" | "dependency" | "predecessor" | "limit" | "external";
+  /** The id of the earlier job with the same unique key that must finish before this one starts. */
+  predecessor?: string;
+  /** Whether the job is dead and its ordered group waits for it, because its queue has `onDead: "hold"`. */
+  holdsGroup?: boolean;
+  /** How many messages the job had not received when it succeeded. With any, it is retained like a dead job. */
+  unreadMessages?: number;
   /** The named limit that holds the job back. */
   limit?: string;
   priority: number;

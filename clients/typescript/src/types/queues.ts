@@ -22,9 +22,11 @@ export interface QueueSettings {
   maxJobs?: number;
   /** Whether an enqueue into a full queue fails with the code `queue_full` at once, or first waits. Default: `reject`. */
   onFull?: "reject" | "wait";
-  /** The queue to which dead jobs are moved. */
+  /** The queue to which dead jobs are moved, except those that have a resume state or dependencies, or hold their group. */
   deadLetterQueue?: string;
-  /** JSON pointers to the fields of the payload that make a job unique. */
+  /** With `hold`, an ordered group waits at a dead job until it is retried, cancelled or deleted. Default: `continue`. */
+  onDead?: "continue" | "hold";
+  /** JSON pointers to the fields of the payload that make a job unique among the jobs of its type. */
   uniqueBy?: readonly string[];
   /** The maximum number of finished jobs that are retained. */
   keepFinished?: number;
@@ -49,6 +51,10 @@ export interface Queue {
   oldestGroupBlockedAgeMs?: number;
   /** Up to ten named limits that hold ready jobs back. */
   heldBy: { limit: string; jobs: number }[];
+  /** The number of ordered groups that wait at a dead job. */
+  heldGroups: number;
+  /** The number of jobs that have succeeded with unread messages. */
+  jobsWithUnreadMessages: number;
   enqueuedTotal: number;
   succeededTotal: number;
   failedTotal: number;

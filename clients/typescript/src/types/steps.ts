@@ -35,7 +35,7 @@ export interface Steps<Jobs = AnyJobs> {
    */
   readonly sleep: (name: string, durationMs: number) => Promise<void>;
   /**
-   * Preview. Returns the job's next unread message called `messageName`, even one that was sent before the job started, or `null`
+   * Returns the job's next unread message called `messageName`, even one that was sent before the job started, or `null`
    * after the timeout. Every later run gets the same outcome, except that a snooze or a death directly after a timeout makes it
    * look again. It waits as a `sleep` does, and has the same rules.
    *

@@ -45,7 +45,7 @@ const models = [
   ["LeaseRequest", "api.WorkerOptions", "finish maxJobs orderedBatchSize orderedBatchTypes prefetch waitMs worker"],
   ["LeaseResult", "leaseLoop.LeaseResponse"],
   // The worker handles these messages without a named type, so all their fields are listed.
-  ["Ack", "{}", "token result logs then"],
+  ["Ack", "{}", "token result logs then unlessCancelled"],
   ["Nack", "{}", "token error delayMs dead logs then thenOnlyIfDead resumeState resumeSequence progressed"],
   [
     "Extends.extends",

@@ -155,6 +155,7 @@ def success_warns_of_unread_messages(t):
         t.expect_one_attempt(job_id)
         text = f'The job succeeded with 1 unread message. The first is "paid & sent" #{first_unread}.'
         expect("the warnings", warnings(t, job_id, ""), [] if first_unread is None else [text])
+        expect("the count", t.cluster.job(job_id).get("unreadMessages"), None if first_unread is None else 1)
 
 
 # A TypeScript receive does not check its payload.

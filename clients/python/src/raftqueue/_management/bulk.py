@@ -26,6 +26,8 @@ class BulkFilter(TypedDict, total=False):
 
 class DeletionFilter(BulkFilter, total=False):
     state: _Finished | Sequence[_Finished]
+    holds_group: Literal[True]
+    unread_messages: Literal[True]
 
 
 @dataclass(frozen=True)

@@ -38,6 +38,8 @@ class Management(abc.ABC):
         error_contains: str | None = None,
         holds_limit: str | None = None,
         retrying: bool | None = None,
+        holds_group: Literal[True] | None = None,
+        unread_messages: Literal[True] | None = None,
         order: Literal["oldest", "newest"] | None = None,
     ) -> AsyncIterator[Job]:
         """Iterates over the jobs that match all of the arguments. Pages are read as needed, so this is not a snapshot.
@@ -51,6 +53,8 @@ class Management(abc.ABC):
             payload_contains, error_contains: A text to search for, ignoring the case of ASCII letters.
             holds_limit: The name of a limit of which the job holds a permit.
             retrying: Whether the job waits for another attempt after a failure.
+            holds_group: True selects the dead jobs that their groups wait for.
+            unread_messages: True selects the jobs that have succeeded with unread messages.
             order: By the time of the enqueue. The default is `oldest` first.
         """
         if state is not None and not state:
@@ -70,17 +74,18 @@ class Management(abc.ABC):
             "payloadContains": payload_contains,
             "errorContains": error_contains,
             "holdsLimit": holds_limit,
-            "retrying": None if retrying is None else str(retrying).lower(),
             "order": order,
         }
+        flags = {"retrying": retrying, "holdsGroup": holds_group, "unreadMessages": unread_messages}
+        query |= {name: str(flag).lower() for name, flag in without_none(flags).items()}
         return self._list("jobs", lambda data: Job(**job_fields(data)), **without_none(query))
 
     async def retry_job(self, job_id: str, *, messages: Literal["keep", "delete"] | None = None) -> Job:
         """Runs a dead, cancelled or succeeded job again, with all of its attempts.
 
-        Raises `UniqueConflictError` if another job has taken its unique key. Fails with the code `wrong_state` if the job is
-        scheduled, ready or running. A succeeded job that has messages needs `messages` (preview): with "keep", its handler
-        receives them again.
+        Raises `UniqueConflictError` if another job has taken its unique key, or a replacement of the job has started. Fails with
+        the code `wrong_state` if the job is scheduled, ready or running. A succeeded job that has messages needs `messages`: with
+        "keep", its handler receives them again.
         """
         body = None if messages is None else encode({"messages": messages})
         return Job(**job_fields(await self._request("POST", path_of("jobs", job_id) + "/retry", body)))
@@ -94,7 +99,7 @@ class Management(abc.ABC):
         return str((await self._request("POST", "/v1/jobs/bulk", body))["operation"])
 
     async def send(self, job_id: str, name: str, payload: object = None, *, key: str | None = None) -> SentMessage:
-        """Preview. Stores a message for a job's handler to `receive`, now or later. It does not wait for the handler.
+        """Stores a message for a job's handler to `receive`, now or later. It does not wait for the handler.
 
         Raises `NotFoundError` if the job does not exist. Fails with the code `wrong_state` if the job has succeeded or was
         cancelled, and with `payload_too_large` if it would hold more than 1,000 messages or 4 MiB.

@@ -37,6 +37,8 @@ class Queue:
         oldest_ready_age: How long the oldest ready job has been due.
         oldest_group_blocked_age: The longest time for which a job has been blocked by its group.
         held_by: The names of the exhausted limits, each with the number of ready jobs that need it.
+        held_groups: How many ordered groups wait at a dead job.
+        jobs_with_unread_messages: How many jobs have succeeded with unread messages.
         raw: The queue as the HTTP API returned it, including its `settings`.
     """
 
@@ -47,6 +49,8 @@ class Queue:
     oldest_ready_age: timedelta
     oldest_group_blocked_age: timedelta
     held_by: dict[str, int]
+    held_groups: int = 0
+    jobs_with_unread_messages: int = 0
     raw: Json = field(repr=False)
 
 
@@ -70,5 +74,7 @@ def parse_queue(data: Json) -> Queue:
         oldest_ready_age=timedelta(milliseconds=data["oldestReadyAgeMs"]),
         oldest_group_blocked_age=timedelta(milliseconds=data.get("oldestGroupBlockedAgeMs", 0)),
         held_by={held["limit"]: held["jobs"] for held in data["heldBy"]},
+        held_groups=data.get("heldGroups", 0),
+        jobs_with_unread_messages=data.get("jobsWithUnreadMessages", 0),
         raw=data,
     )

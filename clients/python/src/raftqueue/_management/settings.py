@@ -47,11 +47,13 @@ class QueueSettings(TypedDict, total=False):
     on_full: Literal["reject", "wait"] | None
     """What happens to an enqueue at `max_jobs`. The default is `reject`."""
     unique_by: Sequence[str] | None
-    """JSON pointers to the payload fields from which a job's unique key is derived."""
+    """JSON pointers to the payload fields from which a job's unique key is derived. Only jobs of one type are duplicates."""
     keep_finished: int | None
     """The maximum number of finished jobs that are retained."""
     dead_letter_queue: str | None
-    """The queue to which dead jobs are moved."""
+    """The queue to which dead jobs are moved, except those that have a resume state or dependencies, or hold their group."""
+    on_dead: Literal["continue", "hold"] | None
+    """With `hold`, an ordered group waits at a dead job until it is retried, cancelled or deleted. The default is `continue`."""
 
 
 def settings_patch(settings: Mapping[str, object]) -> Json:
@@ -93,4 +95,5 @@ _SETTINGS: _Fields = {
     "unique_by": ("uniqueBy", strings),
     "keep_finished": ("keepFinished", None),
     "dead_letter_queue": ("deadLetterQueue", None),
+    "on_dead": ("onDead", None),
 }

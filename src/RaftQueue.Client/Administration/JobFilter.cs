@@ -139,7 +139,7 @@ public sealed record JobFilter
         init => field = Criterion(value);
     }
 
-    /// <summary>If true, matches only the dead jobs that their groups wait for. See <see cref="OnDead.Hold"/>.</summary>
+    /// <summary>Matches the dead jobs that their groups wait for (see <see cref="OnDead.Hold"/>). False is rejected.</summary>
     [DisallowNull]
     public bool? HoldsGroup
     {
@@ -147,7 +147,7 @@ public sealed record JobFilter
         init => field = Criterion(value);
     }
 
-    /// <summary>If true, matches only jobs that have <see cref="JobInfo.UnreadMessages"/>.</summary>
+    /// <summary>Matches jobs that have <see cref="JobInfo.UnreadMessages"/>. False is rejected.</summary>
     [JsonPropertyName("unreadMessages")]
     [DisallowNull]
     public bool? HasUnreadMessages

@@ -22,7 +22,8 @@ public class RaftQueueAdministrationClient : IDisposable
     /// <summary>The job fields that are requested when jobs are listed without their content.</summary>
     private const string SummaryFields =
         "queue,type,state,reason,priority,attempt,maxAttempts,failures,runs,version,createdAt,runAt,startedAt,finishedAt,"
-        + "schedule,scheduledFor,origin,movedTo,group,limits,limit,uniqueKey,tags,progress,error,cancelRequested,lease";
+        + "schedule,scheduledFor,origin,movedTo,group,limits,limit,uniqueKey,tags,progress,error,cancelRequested,lease,"
+        + "predecessor,holdsGroup,unreadMessages";
 
     private readonly ApiClient _api;
     private readonly bool _ownsConnections;

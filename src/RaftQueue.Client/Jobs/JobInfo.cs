@@ -183,7 +183,8 @@ public sealed record JobInfo
     public LeaseInfo? Lease { get; init; }
 
     /// <summary>
-    /// The name of the recurring schedule that created the job. <see cref="ScheduledFor"/> is the scheduled time of that run.
+    /// The name of the recurring schedule that created the job or its <see cref="Origin"/>. <see cref="ScheduledFor"/> is the
+    /// scheduled time of that run.
     /// </summary>
     public string? Schedule { get; init; }
 

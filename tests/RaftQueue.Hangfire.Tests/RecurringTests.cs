@@ -6,6 +6,7 @@ using Hangfire.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Client.Models;
 using RaftQueue.Testing;
 
@@ -92,6 +93,21 @@ public sealed class RecurringTests : IAsyncLifetime
         await Queue.RunDueJobsAsync();
         long midnight = new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeSeconds();
         Assert.Equal($"{midnight + 3600}, {midnight + 7200}", _trace.ToString());
+    }
+
+    [Fact]
+    public async Task ARunThatIsMovedAwayAndBackKeepsItsTime()
+    {
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Parameter(Key, "Time", null!), Cron.Hourly());
+        _time.Advance(TimeSpan.FromMinutes(90));
+        foreach ((string from, string to) in new[] { ("default", "parked"), ("parked", "default") })
+            await Queue.Client.Administration.ChangeJobsAsync(
+                new() { Queue = from },
+                BulkAction.Move,
+                new() { Destination = to }
+            );
+        await Queue.RunDueJobsAsync();
+        Assert.Equal($"{new DateTimeOffset(2030, 1, 1, 1, 0, 0, TimeSpan.Zero).ToUnixTimeSeconds()}", _trace.ToString());
     }
 
     [Fact]

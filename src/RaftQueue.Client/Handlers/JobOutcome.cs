@@ -63,6 +63,9 @@ public abstract record JobOutcome
 
         /// <summary>The result to store instead if the server rejects <see cref="Result"/>.</summary>
         public JsonText? FallbackResult { get; init; }
+
+        /// <summary>Whether a requested cancellation takes precedence, on a cluster that supports it.</summary>
+        public bool YieldsToCancellation { get; init; }
     }
 
     internal sealed record Failure(string Error, TimeSpan? Delay, bool Final) : JobOutcome

@@ -28,6 +28,9 @@ public sealed class RaftQueueLeaseClient : IDisposable
 
     // State writes can be large and slow, so plain extensions must not share their requests.
     private readonly LeaseVerb<Extend> _writeState;
+
+    // An older cluster rejects the whole request for such an ack, so plain acks must not share it.
+    private readonly LeaseVerb<Ack> _ackUnlessCancelled;
     private volatile bool _leasesFromSeveralShards;
 
     /// <summary>Creates a client with its own connections.</summary>
@@ -45,6 +48,8 @@ public sealed class RaftQueueLeaseClient : IDisposable
             acks => new LeaseItems { Acks = acks },
             ack => CountBytes(ack.Result) + Length(ack.Then) + Length(ack.Logs)
         );
+        _ackUnlessCancelled = _ack.WithOwnBatches();
+        YieldingAcks = new(this);
         _nack = new(
             _api,
             options,
@@ -79,6 +84,8 @@ public sealed class RaftQueueLeaseClient : IDisposable
 
     internal LeaseVerb<Extend> Extensions => _extend;
 
+    internal YieldingAcks YieldingAcks { get; }
+
     /// <summary>
     /// Leases jobs. Returns as soon as at least one job is available, or returns an empty list after
     /// <see cref="LeaseRequest.Wait"/>.
@@ -105,7 +112,7 @@ public sealed class RaftQueueLeaseClient : IDisposable
 
     /// <summary>Marks a job as succeeded and enqueues its follow-up jobs.</summary>
     public Task<LeaseResult> AckAsync(Ack ack, CancellationToken cancellationToken = default) =>
-        _ack.SendAsync(ack, cancellationToken);
+        (ack.UnlessCancelled is null ? _ack : _ackUnlessCancelled).SendAsync(ack, cancellationToken);
 
     /// <summary>
     /// Marks jobs as succeeded. Acks that were not applied, or whose outcome is unknown, are retried for up to the client's

@@ -189,11 +189,14 @@ internal sealed class JobExecutor : IDisposable
         return JobPayload.IsJson(result) ? JsonText.Parse(result) : JsonText.FromString(result);
     }
 
-    /// <summary>An ack cannot carry the parameters that state filters have set.</summary>
+    /// <summary>
+    /// An ack cannot carry the parameters that state filters have set. It yields, because another process may have deleted the
+    /// job since the last extension.
+    /// </summary>
     private async Task<JobOutcome> SucceedAsync(LeasedJob leased, JsonText? result)
     {
         await leased.SaveParametersAsync(_storage.Client).ConfigureAwait(false);
-        return new JobOutcome.Success(result) { FallbackResult = JobParameters.DiscardedResult };
+        return new JobOutcome.Success(result) { FallbackResult = JobParameters.DiscardedResult, YieldsToCancellation = true };
     }
 
     /// <summary>A lease cannot end in a cancellation, but any failure does once a cancellation has been requested.</summary>

@@ -251,11 +251,18 @@ internal sealed partial class JobRunner(
         // Libraries wrap a cancellation in their own exceptions, so any error may be the result of the abort.
         || (abortToken.IsCancellationRequested && !PermanentFailureException.IsPermanent(exception));
 
-    private static object ItemOf(JobRun run) => OutcomeItems.Of(run.RunningJob, run.Outcome!);
+    private object ItemOf(JobRun run)
+    {
+        object item = OutcomeItems.Of(run.RunningJob, run.Outcome!);
+        return run.Outcome is JobOutcome.Success { YieldsToCancellation: true }
+            ? client.Leases.YieldingAcks.Mark((Ack)item)
+            : item;
+    }
 
     private Task<LeaseResult> SendAsync(object item, CancellationToken cancellationToken) =>
         item switch
         {
+            Ack { UnlessCancelled: true } ack => client.Leases.YieldingAcks.SendAsync(ack, cancellationToken),
             Ack ack => client.Leases.AckAsync(ack, cancellationToken),
             Nack nack => client.Leases.NackAsync(nack, cancellationToken),
             Release release => client.Leases.ReleaseAsync(release, cancellationToken),

@@ -251,15 +251,15 @@ internal sealed partial class LeaseLoop(
         {
             _prefetchFrom = Environment.TickCount64 + PrefetchPauseMs;
         }
-        catch (RaftQueueException exception) when (IsClusterTooOld(exception))
-        {
-            BackOff(new RaftQueueException("upgrade_required", ClusterTooOld, exception), isTransient: false);
-        }
         catch (RaftQueueException exception)
             when (request.Finish is not null && _unanswered is null && (!exception.IsOutcomeUnknown || exception.IsUndeliverable))
         {
             // The lease request had no effect, so the job outcomes that it carried are sent in separate requests instead. If the
             // error persists, the next lease request reports it.
+        }
+        catch (RaftQueueException exception) when (IsClusterTooOld(exception))
+        {
+            BackOff(new RaftQueueException("upgrade_required", ClusterTooOld, exception), isTransient: false);
         }
         catch (RaftQueueException exception) when (IsTransient(exception) || options.OnLeaseRequest is not null)
         {

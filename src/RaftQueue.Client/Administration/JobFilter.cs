@@ -139,6 +139,23 @@ public sealed record JobFilter
         init => field = Criterion(value);
     }
 
+    /// <summary>Matches the dead jobs that their groups wait for (see <see cref="OnDead.Hold"/>). False is rejected.</summary>
+    [DisallowNull]
+    public bool? HoldsGroup
+    {
+        get;
+        init => field = Criterion(value);
+    }
+
+    /// <summary>Matches jobs that have <see cref="JobInfo.UnreadMessages"/>. False is rejected.</summary>
+    [JsonPropertyName("unreadMessages")]
+    [DisallowNull]
+    public bool? HasUnreadMessages
+    {
+        get;
+        init => field = Criterion(value);
+    }
+
     /// <summary>
     /// Formats the filter as query parameters, each prefixed with <c>&amp;</c>. They use the JSON names, and a list becomes one
     /// parameter per item.

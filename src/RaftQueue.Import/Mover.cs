@@ -15,18 +15,19 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 {
     private const int BatchJobs = 500;
     private const int MaxReasons = 20;
-    private static readonly TimeSpan KeepDead = TimeSpan.FromDays(180); // Sidekiq retains dead jobs for the same time.
 
     private readonly SortedDictionary<string, QueueTally> _tallies = new(StringComparer.Ordinal);
     private readonly ScheduleCheck _scheduleCheck = new(options.Occurrences);
 
     // The imported schedules, and whether each replaces the run that the source has stored in advance.
     private readonly Dictionary<(string Queue, string Id), bool> _schedules = [];
+    private TimeSpan? _keepDead;
     private long _seen;
     private long _total;
 
     public async Task<ImportReport> RunAsync()
     {
+        _keepDead = await DeadJobRetention.ForAsync(client).ConfigureAwait(false);
         List<UnreadData> unread = [.. await source.FindUnreadAsync().ConfigureAwait(false)];
         unread.AddRange(await new KeyAudit(redis, source, IsWanted).RunAsync(unread).ConfigureAwait(false));
         // Settings come first, so that no worker can lease a job of a paused or limited queue too early.
@@ -286,7 +287,7 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
             await EnqueueAsync(tally, others, moved).ConfigureAwait(false);
     }
 
-    private NewJob ToNewJob(SourceJob job) => job.Job! with { Source = "import from " + sourceName, KeepDead = KeepDead };
+    private NewJob ToNewJob(SourceJob job) => job.Job! with { Source = "import from " + sourceName, KeepDead = _keepDead };
 
     /// <summary>Returns the errors in a response, keyed by the job's index in the batch.</summary>
     private static Dictionary<int, string> ErrorsByIndex(RaftQueueException exception)

@@ -6,7 +6,7 @@ namespace RaftQueue.Cli.Tests;
 /// <summary>Checks that the command reveals why a job is held back, or is not.</summary>
 [Collection(OnSteadyCluster.Name)]
 [Trait("Category", "Long")]
-public sealed class JobNoticeTests(SteadyCluster cluster)
+public sealed partial class JobNoticeTests(SteadyCluster cluster)
 {
     [Fact]
     public async Task ANewLimitStartsFromTheLongestMatchingPattern()

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftQueue.Client;
 using RaftQueue.Client.Administration;
+using RaftQueue.Client.Leases;
 using RaftQueue.Client.Workers;
 
 namespace RaftQueue.Cli.Tests;
@@ -163,6 +164,19 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
             StringComparison.Ordinal
         );
         AssertFails("--payloads", update);
+    }
+
+    [Theory]
+    [InlineData("blind", TokenRole.Operate)]
+    [InlineData("reading", TokenRole.Operate, TokenRole.Read)]
+    public async Task ATokenThatCannotSeeTheStepsLearnsTheFlagThatClearsThem(string queue, params TokenRole[] roles)
+    {
+        string id = (await _admin.EnqueueAsync(queue, new NewJob())).Id;
+        JobInfo job = Assert.Single(await _admin.Leases.LeaseAsync(new LeaseRequest([queue])));
+        await _admin.Leases.ReleaseAsync(new Release(job.Lease!.Token!) { ResumeState = JsonText.Parse("1") });
+        string secret = await CreateAsync(queue, queue, roles);
+        AssertFails("add --clear-resume-state", await RunAsync(secret, $"job change {id} 2"));
+        (await RunAsync(secret, $"job change {id} 2 --clear-resume-state")).Ok();
     }
 
     private static void AssertFails(string text, Run.Result result)

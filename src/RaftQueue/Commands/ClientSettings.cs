@@ -180,6 +180,8 @@ internal sealed class ClientSettings
             "unauthorized" => TokenHint,
             "forbidden" => PermissionHint,
             "upgrade_required" => UpgradeHint,
+            "wrong_state" when exception.Message.Contains("\"resumeState\": null", StringComparison.Ordinal) =>
+                "to start the job over, add --clear-resume-state",
             "quota_exceeded" => "'raftqueue quotas' shows the quotas and their usage.",
             "unreachable" => exception.GetBaseException() is AuthenticationException ? CertificateHint : UnreachableHint,
             _ => null,

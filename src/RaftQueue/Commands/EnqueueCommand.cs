@@ -46,7 +46,7 @@ internal static class EnqueueCommand
 
     private static readonly Option<bool> Replace = new("--replace")
     {
-        Description = "Replace the job with the same --unique-key. The key is then held only until the job starts.",
+        Description = "Replace the waiting job with the same --unique-key. If that job has started, enqueue a new one.",
     };
 
     private static readonly Option<TimeSpan?> MaxDelay = Durations.Option(
@@ -231,7 +231,7 @@ internal static class EnqueueCommand
             (null, true, _) => throw new UsageException("--replace requires --unique-key."),
             (null, _, _) => null,
             ({ } key, false, _) => new UniqueOptions(key),
-            // A running job cannot be replaced, so the latest version would be dropped if that job still held the key.
+            // Cluster version 4 would drop the latest version if a running job still held the key.
             ({ } key, true, var maxDelay) => new UniqueOptions(key)
             {
                 Until = UniqueUntil.Leased,

@@ -43,7 +43,7 @@ internal static class OperationCommand
                 + (
                     operation.Skipped > 0
                         ? $", {operation.Skipped} skipped (for example: state changed, unique key in use, "
-                            + "has dependencies, or awaits an event)"
+                            + "a later version succeeded, has dependencies, or awaits an event)"
                         : ""
                 )
         );

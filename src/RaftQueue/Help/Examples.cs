@@ -87,7 +87,12 @@ internal static class Examples
             "raftqueue jobs retry --type invoice",
             "raftqueue jobs retry mail --retrying",
         ],
-        ["raftqueue jobs cancel"] = ["raftqueue jobs cancel mail --state scheduled", "raftqueue jobs cancel --tag campaign-7"],
+        ["raftqueue jobs cancel"] =
+        [
+            "raftqueue jobs cancel mail --state scheduled",
+            "raftqueue jobs cancel --tag campaign-7",
+            "raftqueue jobs cancel events --holds-group",
+        ],
         ["raftqueue jobs delete"] = ["raftqueue jobs delete mail --state dead", "raftqueue jobs delete --all"],
         ["raftqueue queues"] = ["raftqueue queues", "raftqueue queues --json"],
         ["raftqueue queues purge"] = ["raftqueue queues purge mail", "raftqueue queues purge mail --json"],
@@ -99,6 +104,7 @@ internal static class Examples
         [
             "raftqueue queues set mail --concurrency 5 --rate 10/s",
             "raftqueue queues set mail --rate none --max-jobs 1000",
+            "raftqueue queues set events --on-dead hold",
         ],
         ["raftqueue queues delete"] = ["raftqueue queues delete mail", "raftqueue queues delete mail --force"],
         ["raftqueue limits"] = ["raftqueue limits", "raftqueue limits --json"],
@@ -142,7 +148,11 @@ internal static class Examples
             "raftqueue cluster remove 2",
             "raftqueue cluster remove 2 --server http://127.0.0.1:8003",
         ],
-        ["raftqueue cluster upgrade"] = ["raftqueue cluster upgrade", "raftqueue cluster upgrade --server http://node1:8080"],
+        ["raftqueue cluster upgrade"] =
+        [
+            "raftqueue cluster upgrade --dry-run",
+            "raftqueue cluster upgrade --server http://node1:8080",
+        ],
         ["raftqueue cluster leader"] = ["raftqueue cluster leader 2", "raftqueue cluster leader 2 --shard 0"],
         ["raftqueue tokens"] = ["raftqueue tokens", "raftqueue tokens --json"],
         ["raftqueue tokens create"] =

@@ -82,7 +82,7 @@ internal static class TopScreen
                 Number(queue.Enqueued),
                 Number(queue.Succeeded, Color.Green),
                 Number(queue.Failed, Color.Red),
-                new Text(QueueLimits.Held(queue.Info), Color.Yellow)
+                new Text(QueueLimits.Now(queue.Info), Color.Yellow)
             );
         }
 

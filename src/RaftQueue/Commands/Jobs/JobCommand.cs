@@ -20,20 +20,9 @@ internal static class JobCommand
         "Wait up to this long for the job to finish, and exit with 1 if it has failed. Maximum: 1m."
     );
 
-    private static readonly Argument<string?> Payload = new("PAYLOAD")
-    {
-        Description = "The new payload as JSON, if any. A different one makes the job start over; see --messages.",
-        Arity = ArgumentArity.ZeroOrOne,
-    };
-
     private static readonly Option<bool> Force = new("--force")
     {
         Description = "End the lease of a running job now, which frees its permits, its group and its unique key.",
-    };
-
-    private static readonly Option<bool> ClearResumeState = new("--clear-resume-state")
-    {
-        Description = "Forget the job's finished steps, so that it starts from the beginning. A new payload also does this.",
     };
 
     private const int MaxIdsShown = 20;
@@ -42,29 +31,9 @@ internal static class JobCommand
     {
         Command command = ClientCommand.Build("job", "Show a job.", [Ids, Wait], ShowAllAsync);
         command.Add(JobLogsCommand.Build());
-        command.Add(
-            BuildChange(
-                "cancel",
-                "Cancel a job. A running job is asked to stop.",
-                static (run, id) =>
-                    run.Parsed.GetValue(Force) ? run.Client.Administration.ForceCancelJobAsync(id) : run.Client.CancelAsync(id),
-                Force
-            )
-        );
+        command.Add(BuildCancel());
         command.Add(JobRetryCommand.Build());
-        command.Add(
-            BuildChange(
-                "change",
-                "Change the payload, priority or due time of a job that is not running, or clear its resume state.",
-                static (run, id) => run.Client.ChangeAsync(id, Changed(run.Parsed)),
-                Payload,
-                EnqueueCommand.Text,
-                EnqueueCommand.Priority,
-                EnqueueCommand.Delay,
-                ClearResumeState,
-                JobRetryCommand.Messages
-            )
-        );
+        command.Add(JobChangeCommand.Build());
         command.Add(JobCompleteCommand.Build());
         command.Add(JobMessageCommands.BuildSend());
         command.Add(JobMessageCommands.BuildList());
@@ -101,20 +70,19 @@ internal static class JobCommand
         }
     }
 
-    /// <summary>Builds a subcommand that modifies one job.</summary>
-    /// <param name="change">Returns the updated job, or null if it does not exist.</param>
-    /// <param name="more">The arguments and options that follow the id.</param>
-    private static Command BuildChange(
-        string name,
-        string description,
-        Func<ClientCommand, string, Task<JobInfo?>> change,
-        params Symbol[] more
-    )
+    private static Command BuildCancel()
     {
-        var id = new Argument<string>("ID") { Description = "The job's id." };
-        return ClientCommand.Build(name, description, [id, .. more], async run =>
-            await ConfirmAsync(run, run.Parsed.GetValue(id)!, await change(run, run.Parsed.GetValue(id)!))
-        );
+        var argument = new Argument<string>("ID") { Description = "The job's id." };
+        const string Description =
+            "Cancel an unfinished job, or a dead job that holds its group. A running job is asked to stop.";
+        return ClientCommand.Build("cancel", Description, [argument, Force], async run =>
+        {
+            string id = run.Parsed.GetValue(argument)!;
+            JobInfo? job = await (
+                run.Parsed.GetValue(Force) ? run.Client.Administration.ForceCancelJobAsync(id) : run.Client.CancelAsync(id)
+            );
+            return await ConfirmAsync(run, id, job);
+        });
     }
 
     /// <summary>Prints a job that has just been changed, or an error if it is null because the job does not exist.</summary>
@@ -128,18 +96,6 @@ internal static class JobCommand
             )
         );
     }
-
-    private static JobChange Changed(ParseResult parsed) =>
-        new()
-        {
-            Payload = parsed.GetValue(Payload) is { } payload
-                ? EnqueueCommand.Parse(payload, parsed.GetValue(EnqueueCommand.Text))
-                : null,
-            Priority = parsed.GetValue(EnqueueCommand.Priority),
-            Delay = parsed.GetValue(EnqueueCommand.Delay),
-            ClearResumeState = parsed.GetValue(ClearResumeState),
-            Messages = JobRetryCommand.MessagesOf(parsed),
-        };
 
     private static async Task<int> ShowAsync(ClientCommand run, string id, TimeSpan wait, LimitDefinitions limits)
     {
@@ -202,6 +158,8 @@ internal static class JobCommand
                     + (job.CancelRequested ? ", cancellation requested" : "")
             ),
             ("released", LatestRelease(job)),
+            ("holds", HeldGroup(job)),
+            ("unread", UnreadMessages(job)),
             ("priority", $"{job.Priority}"),
             ("attempt", HangfireJobs.AttemptOfLimit(job)),
             ("created", Times.Text(job.CreatedAt)),
@@ -215,6 +173,7 @@ internal static class JobCommand
             ("finished", Times.Text(job.FinishedAt)),
             ("completed", job.CompletedBy is null ? null : $"by {job.CompletedBy}"),
             ("group", job.Group),
+            ("waits for", job.Predecessor is { } earlier ? $"{earlier}, an earlier job with its unique key" : null),
             ("waits for", job.AwaitMessage is { } message ? $"the message {message.Name} until {Times.Text(job.RunAt)}" : null),
             ("waits for", job is { External: true, State: JobState.Blocked } ? AwaitedEvent(job) : null),
             ("waits for", FormatIds(job.Dependencies.Where(other => IsAwaited(job, other)).Select(other => other.Id))),
@@ -248,6 +207,15 @@ internal static class JobCommand
         && !reason.StartsWith("Receiving: \"", StringComparison.Ordinal)
             ? $"{Words.Count(last.Count ?? 1, "time")}. {reason}"
             : null;
+
+    private static string? HeldGroup(JobInfo job) =>
+        job.HoldsGroup
+            ? "its group, until you retry, cancel, delete or move it, "
+                + $"or run 'raftqueue queues set {job.Queue} --on-dead continue'"
+            : null;
+
+    private static string? UnreadMessages(JobInfo job) =>
+        job.UnreadMessages is > 0 and var count ? $"{Words.Count(count, "message")} ('raftqueue job messages {job.Id}')" : null;
 
     private static string AwaitedEvent(JobInfo job) =>
         $"an event ('raftqueue job complete {job.Id}')" + (job.ExpiresAt is { } end ? $" until {Times.Text(end)}" : "");

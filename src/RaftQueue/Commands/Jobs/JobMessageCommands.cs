@@ -34,14 +34,9 @@ internal static class JobMessageCommands
     };
 
     public static Command BuildSend() =>
-        ClientCommand.Build(
-            "send",
-            "Send a message to a job (preview).",
-            [Recipient, Queue, UniqueKey, Name, Payload, Key],
-            SendAsync
-        );
+        ClientCommand.Build("send", "Send a message to a job.", [Recipient, Queue, UniqueKey, Name, Payload, Key], SendAsync);
 
-    public static Command BuildList() => ClientCommand.Build("messages", "List a job's messages (preview).", [Id], ListAsync);
+    public static Command BuildList() => ClientCommand.Build("messages", "List a job's messages.", [Id], ListAsync);
 
     private static async Task<int> SendAsync(ClientCommand run)
     {

@@ -75,8 +75,9 @@ internal static class JobRetryCommand
         if (job is { IsFinished: false, Origin: { } origin })
         {
             return Reject(
-                $"It was moved here from {origin.Queue}, and must be dead. If it is a dead letter, remove the dead letter queue "
-                    + $"of {origin.Queue} and move the job back. It then dies there with its stored error, and can be retried."
+                $"It was moved here from {origin.Queue}, and must be dead. If it is a dead letter, move the job back. It then "
+                    + "dies there with its stored error, and can be retried. Below cluster version 5, first remove the dead "
+                    + $"letter queue of {origin.Queue}."
             );
         }
 

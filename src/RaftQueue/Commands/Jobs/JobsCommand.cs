@@ -68,6 +68,13 @@ internal sealed class JobsCommand
         Description = "Only jobs that are waiting to be retried after a failed attempt.",
     };
 
+    private readonly Option<bool> _holdsGroup = new("--holds-group") { Description = "Only dead jobs that hold their groups." };
+
+    private readonly Option<bool> _unreadMessages = new("--unread-messages")
+    {
+        Description = "Only jobs that succeeded with unread messages.",
+    };
+
     private readonly Option<string?> _holdsLimit = new("--holds-limit")
     {
         Description = "Only running jobs that hold a permit of this limit, or of any limit with a prefix such as 'customer:*'.",
@@ -104,13 +111,30 @@ internal sealed class JobsCommand
         command.Add(
             BuildChange("retry", "Retry all matching dead and cancelled jobs, or end backoffs with --retrying.", BulkAction.Retry)
         );
-        command.Add(BuildChange("cancel", "Cancel all matching unfinished jobs.", BulkAction.Cancel));
+        command.Add(
+            BuildChange("cancel", "Cancel all matching unfinished jobs, or dead ones with --holds-group.", BulkAction.Cancel)
+        );
         command.Add(BuildChange("delete", "Delete all matching finished jobs.", BulkAction.Delete));
         command.Add(BuildChange("move", "Move all matching waiting or dead jobs to another queue.", BulkAction.Move));
         return command;
     }
 
-    private Symbol[] Symbols => [_queue, _state, _type, _tag, _group, _uniqueKey, _parent, _worker, _payload, _error, _retrying];
+    private Symbol[] Symbols =>
+        [
+            _queue,
+            _state,
+            _type,
+            _tag,
+            _group,
+            _uniqueKey,
+            _parent,
+            _worker,
+            _payload,
+            _error,
+            _retrying,
+            _holdsGroup,
+            _unreadMessages,
+        ];
 
     private static Command BuildChange(string name, string description, BulkAction action)
     {
@@ -147,7 +171,11 @@ internal sealed class JobsCommand
             int code = await OperationCommand.FollowAsync(run, id);
             if (action == BulkAction.Cancel && code == ExitCode.Success)
                 await ReportRemainingAsync(run, filter);
-            if (action == BulkAction.Retry && filter is { Retrying: null, States: null })
+            if (action == BulkAction.Retry && filter.HasUnreadMessages is true)
+                Console.Error.WriteLine(
+                    "raftqueue: retry a job with unread messages with 'raftqueue job retry ID --messages keep'."
+                );
+            else if (action == BulkAction.Retry && filter is { Retrying: null, States: null, HoldsGroup: not true })
                 Console.Error.WriteLine("raftqueue: this retries dead and cancelled jobs. To end backoffs, add --retrying.");
             return code;
         });
@@ -160,7 +188,7 @@ internal sealed class JobsCommand
         const int WatchMs = 500;
         JobState[] unfinished = [JobState.Scheduled, JobState.Blocked, JobState.Ready, JobState.Leased];
         JobState[] states = [.. unfinished.Intersect(filter.States ?? unfinished)];
-        if (states.Length == 0)
+        if (states.Length == 0 || filter.HoldsGroup is true)
             return;
         string path = $"v1/jobs?limit={MaxCounted}&fields=cancelRequested{(filter with { States = states }).ToQuery()}";
         try
@@ -193,6 +221,10 @@ internal sealed class JobsCommand
     private JobFilter Filter(ParseResult parsed)
     {
         JobFilter filter = parsed.GetValue(_retrying) ? new() { Retrying = true } : new();
+        if (parsed.GetValue(_holdsGroup))
+            filter = filter with { HoldsGroup = true };
+        if (parsed.GetValue(_unreadMessages))
+            filter = filter with { HasUnreadMessages = true };
         if (parsed.GetValue(_state) is [_, ..] states)
             filter = filter with { States = [.. states.Select(state => States[state])] };
         if (parsed.GetValue(_tag) is [_, ..] tags)
@@ -219,8 +251,10 @@ internal sealed class JobsCommand
     private async Task<int> ListAsync(ClientCommand run, bool newestFirst, int limit)
     {
         var table = new TextTable("ID", "QUEUE", "TYPE", "CALL", "GROUP", "STATE", "ATTEMPT", "CREATED", "DURATION", "ERROR");
-        string fields = run.IsJson ? "" : "&fields=" + ShownFields;
         JobFilter filter = Filter(run.Parsed);
+        // During a rolling update, a node of release 1.2.0 would reject these fields.
+        string newer = (filter.HoldsGroup ?? filter.HasUnreadMessages) is true ? ",holdsGroup,unreadMessages" : "";
+        string fields = run.IsJson ? "" : $"&fields={ShownFields}{newer}";
         string path =
             $"v1/jobs?limit={Math.Clamp(limit + 1L, 1, 1000)}{(newestFirst ? "&order=newest" : "")}"
             + $"{fields}{filter.ToQuery()}";
@@ -245,6 +279,17 @@ internal sealed class JobsCommand
     private static string? PreviewOf(JsonElement job) =>
         job.TryGetProperty("payloadPreview", out JsonElement preview) ? preview.GetString() : null;
 
+    private static string RemarkOn(JobInfo job) =>
+        job switch
+        {
+            { MovedTo: { } there } => $", now in {there.Queue}",
+            { Limit: { } limit } => $", held back by {limit}",
+            { State: JobState.Blocked, Reason: "predecessor" } => ", after an earlier version",
+            { HoldsGroup: true } => ", holds its group",
+            { UnreadMessages: > 0 and var count } => $", {Words.Count(count, "unread message")}",
+            _ => "",
+        };
+
     private static void Add(TextTable table, JobInfo job, string? preview)
     {
         (string? name, string? call) = HangfireJobs.Describe(job, preview);
@@ -254,15 +299,7 @@ internal sealed class JobsCommand
             job.Type ?? "",
             (name ?? call ?? "").ReplaceLineEndings(" "),
             job.Group ?? "",
-            new Cell(
-                JobCommand.StateName(job.State)
-                    + (
-                        job.MovedTo is { } there ? $", now in {there.Queue}"
-                        : job.Limit is { } limit ? $", held back by {limit}"
-                        : ""
-                    ),
-                JobCommand.Color(job.State)
-            ),
+            new Cell(JobCommand.StateName(job.State) + RemarkOn(job), JobCommand.Color(job.State)),
             HangfireJobs.AttemptOfLimit(job),
             Durations.Approximate(DateTimeOffset.UtcNow - job.CreatedAt) + " ago",
             (job.State == JobState.Leased ? DateTimeOffset.UtcNow : job.FinishedAt) - job.StartedAt is { } duration

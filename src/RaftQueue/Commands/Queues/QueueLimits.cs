@@ -19,6 +19,8 @@ internal static class QueueLimits
             words.Add($"concurrency {concurrency}");
         if (queue.Settings.GroupConcurrency is { } perGroup)
             words.Add($"group concurrency {perGroup}");
+        if (queue.Settings.OnDead == OnDead.Hold)
+            words.Add("on dead hold");
         if (queue.Settings.Rate is { } rate)
             words.Add(Rates.Text(rate));
         if (queue.Settings.MaxJobs is { } maxJobs)
@@ -27,11 +29,23 @@ internal static class QueueLimits
         return string.Join(", ", words);
     }
 
+    /// <summary>Describes what currently holds jobs back or waits for an operator, or returns an empty string.</summary>
+    public static string Now(QueueInfo queue)
+    {
+        string[] parts =
+        [
+            queue.HeldGroups > 0 ? Words.Count(queue.HeldGroups, "held group") : "",
+            Held(queue),
+            queue.JobsWithUnreadMessages > 0 ? $"{Words.Count(queue.JobsWithUnreadMessages, "job")} with unread messages" : "",
+        ];
+        return string.Join(", ", parts.Where(part => part.Length > 0));
+    }
+
     /// <summary>
     /// Describes what currently keeps the queue's jobs from starting, or returns an empty string. The queue's own rate limit is
     /// never named, because it is impossible to know whether jobs are waiting for that limit or for a worker.
     /// </summary>
-    public static string Held(QueueInfo queue)
+    private static string Held(QueueInfo queue)
     {
         string jobs = queue.Counts.Ready > 0 ? $", {queue.Counts.Ready} held back" : "";
         if (queue.Paused)

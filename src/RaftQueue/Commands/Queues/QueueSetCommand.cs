@@ -48,6 +48,13 @@ internal static class QueueSetCommand
             "groupConcurrency",
             Number
         ),
+        new(
+            "--on-dead",
+            "hold",
+            "Whether an ordered group waits at a dead job (hold) or runs its later jobs (continue). Default: continue.",
+            "onDead",
+            static text => JsonValue.Create(text)
+        ),
         new("--max-jobs", "N", "Maximum number of unfinished jobs. New jobs beyond it are rejected.", "maxJobs", Number),
         new("--keep-finished", "N", "Number of finished jobs to retain.", "keepFinished", Number),
         new("--timeout", "5m", "Default time limit for one attempt of a job.", "defaults/timeoutMs", Duration),

@@ -108,10 +108,14 @@ internal static class QueuesCommand
                 Cell.NonZero(counts.Cancelled),
                 queue.OldestReadyAge is { } age && counts.Ready > 0 ? Durations.Approximate(age) : "",
                 QueueLimits.Text(queue),
-                new Cell(QueueLimits.Held(queue), ConsoleColor.Yellow)
+                new Cell(QueueLimits.Now(queue), ConsoleColor.Yellow)
             );
         }
 
         table.Write("No queues yet. Create one with 'raftqueue enqueue QUEUE PAYLOAD'.");
+        if (queues.Any(queue => queue.HeldGroups > 0))
+            Console.Error.WriteLine("raftqueue: 'raftqueue jobs --holds-group' lists the dead jobs that hold groups.");
+        if (queues.Any(queue => queue.JobsWithUnreadMessages > 0))
+            Console.Error.WriteLine("raftqueue: 'raftqueue jobs --unread-messages' lists the jobs with unread messages.");
     }
 }

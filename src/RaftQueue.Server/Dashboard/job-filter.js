@@ -22,6 +22,12 @@ const fields = {
   createdBefore: 'Enqueued before',
 };
 
+/** The filters that are only present or absent, each with the state of all its jobs and the phrase that follows "jobs". */
+export const flags = {
+  holdsGroup: { title: 'Holds its group', state: 'dead', phrase: ' holding a group' },
+  unreadMessages: { title: 'Has unread messages', state: 'succeeded', phrase: ' that left messages unread' },
+};
+
 const isId = /^([0-9a-v]{26}|[0-9a-f-]{36})$/; // the second form is an SQS message ID
 const isTime = (name) => name.startsWith('created');
 const isText = (name) => name.endsWith('Contains');
@@ -32,6 +38,7 @@ const shown = (name, value) => (isTime(name) ? dateTime(value) : value);
 /** Parses the filter in a URL into { field: [value, …] }, including the sort order but not the page cursor. */
 export function read(address) {
   const names = ['queue', 'state', 'order', ...Object.keys(fields)].filter((name) => address.has(name));
+  names.push(...Object.keys(flags).filter((name) => String(address.getAll(name)) === 'true'));
   return Object.fromEntries(names.map((name) => [name, address.getAll(name)]));
 }
 
@@ -39,17 +46,23 @@ export function read(address) {
 export const unknownNames = (address) =>
   [...new Set(address.keys())].filter((name) => name !== 'cursor' && !Object.hasOwn(read(address), name));
 
+const flagsOf = (filter) => Object.entries(flags).filter(([name]) => filter[name]);
+
+/** Whether a job in this state can match the filter's flags. */
+export const fitsFlags = (filter, state) => flagsOf(filter).every(([, flag]) => flag.state === state);
+
 /** Describes the filter as a phrase that follows "jobs", such as " in billing with tag eu". */
 export function words(filter) {
   const others = Object.entries(fields).flatMap(([name, title]) =>
     (filter[name] ?? []).map((value) => `${title.toLowerCase()} ${shown(name, value)}`),
   );
-  return `${filter.queue ? ` in ${filter.queue}` : ''}${others.length > 0 ? ` with ${list(others)}` : ''}`;
+  const phrases = flagsOf(filter).map(([, { phrase }]) => phrase);
+  return `${filter.queue ? ` in ${filter.queue}` : ''}${phrases.join('')}${others.length > 0 ? ` with ${list(others)}` : ''}`;
 }
 
 /** Counts the jobs in the given states, or returns null if the count cannot be derived from the sample. */
 export function countJobs(sample, filter, wanted) {
-  if (!sample || Object.keys(filter).some((name) => name in fields)) return null;
+  if (!sample || Object.keys(filter).some((name) => name in fields || name in flags)) return null;
   const queues = sample.queues.filter((queue) => !filter.queue || filter.queue.includes(queue.name));
   return queues.reduce((sum, queue) => sum + wanted.reduce((part, state) => part + countOf(queue, state), 0), 0);
 }
@@ -93,6 +106,11 @@ export function JobFilter({ filter, sample }) {
           onClick=${() => go({ [name]: filter[name].filter((one) => one !== value) })}>×</button></li>`,
       ),
     )}
+      ${flagsOf(filter).map(
+        ([name, { title }]) => html`
+      <li key=${name}><strong>${title}</strong>
+        <button type="button" aria-label="Remove ${title}" onClick=${() => go({ [name]: null })}>×</button></li>`,
+      )}
     </ul>`;
 }
 
@@ -100,6 +118,7 @@ function AddField({ add }) {
   const [name, setName] = useState('type');
   const submit = (event) => {
     event.preventDefault();
+    if (name in flags) return add(name, 'true');
     const { value } = event.target.elements;
     const text = value.value.trim();
     add(!isText(name) && name !== 'parent' && isId.test(text) ? 'id' : name, isTime(name) ? new Date(text).toISOString() : text);
@@ -111,9 +130,13 @@ function AddField({ add }) {
         ${Object.entries(fields)
           .filter(([one]) => isOffered(one))
           .map(([one, title]) => html`<option key=${one} value=${one}>${title}</option>`)}
+        ${Object.entries(flags).map(([one, { title }]) => html`<option key=${one} value=${one}>${title}</option>`)}
       </select></label>
-      <input name="value" type=${isTime(name) ? 'datetime-local' : 'text'} aria-label="Value"
-        placeholder=${isText(name) ? 'Text to search for' : 'Value or job ID'} required />
+      ${
+        !(name in flags) &&
+        html`<input name="value" type=${isTime(name) ? 'datetime-local' : 'text'} aria-label="Value"
+        placeholder=${isText(name) ? 'Text to search for' : 'Value or job ID'} required />`
+      }
       <button>Add filter</button>
     </form>`;
 }

@@ -1,7 +1,10 @@
 // Reads paginated job lists, and retries jobs safely even if the list is a few seconds out of date.
 import { ApiError, change, get } from './api.js';
 import { withoutIds } from './format.js';
+import { flags } from './job-filter.js';
 
+/** The number of IDs that one bulk filter may have. */
+export const maxIds = 100;
 const maxPageSize = 1000;
 const pollMs = 200;
 
@@ -40,7 +43,8 @@ export async function readJobs(path, fields, wanted = Infinity, isEnough = () =>
 /** Converts a filter from the URL to that of a bulk operation. */
 export function bulkFilter(filter) {
   const { order: _, ...criteria } = filter;
-  return Object.fromEntries(Object.entries(criteria).map(([name, values]) => [name, name === 'tag' ? values : values[0]]));
+  const valueOf = (name, values) => (name in flags ? true : name === 'tag' ? values : values[0]);
+  return Object.fromEntries(Object.entries(criteria).map(([name, values]) => [name, valueOf(name, values)]));
 }
 
 /** Waits until a bulk operation is done, and returns its counts. */

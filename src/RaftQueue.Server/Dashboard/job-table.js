@@ -1,7 +1,7 @@
 // The table that lists jobs.
 import { html, useReducer, useRef, useState } from './lib/preact.js';
 import { to } from './address.js';
-import { attemptOfLimit, duration, errorSummary } from './format.js';
+import { attemptOfLimit, duration, errorSummary, plural, shortId } from './format.js';
 import { isRejected, retry } from './job-lists.js';
 import { Action, Empty, JobName, State, Time, breakable } from './parts.js';
 import { SelectJob, SelectionBar, useSelection } from './search/selection.js';
@@ -11,7 +11,7 @@ import { WhyWaiting } from './waiting.js';
 /** The job fields that the table requests from the cluster. */
 export const shownFields =
   'type,tags,source,queue,state,reason,limit,attempt,maxAttempts,failures,version,' +
-  'createdAt,runAt,startedAt,finishedAt,error,payloadPreview,contentType';
+  'createdAt,runAt,startedAt,finishedAt,error,payloadPreview,contentType,predecessor,holdsGroup,unreadMessages';
 
 /**
  * Rows are not added, removed or reordered while the pointer is over them, because a second click could otherwise hit a different
@@ -65,6 +65,13 @@ function durationOf({ state, reason, startedAt, finishedAt }) {
   return hasRun && duration(Date.parse(finishedAt) - Date.parse(startedAt));
 }
 
+function Remark({ job: { state, reason, predecessor, holdsGroup, unreadMessages } }) {
+  if (predecessor) return html`<small>runs after <a href=${to('jobs', predecessor)}>${shortId(predecessor)}</a></small>`;
+  if (holdsGroup) return html`<small>holds its group</small>`;
+  if (unreadMessages) return html`<small>${plural(unreadMessages, 'unread message')}</small>`;
+  return state === 'blocked' && reason === 'external' && html`<small>awaits an event</small>`;
+}
+
 function Row({ job, refresh, selection }) {
   const [label, field] = timestamps[job.state];
   // The job version that was retried, and the outcome.
@@ -85,7 +92,7 @@ function Row({ job, refresh, selection }) {
       <td data-label="Queue"><a href=${to('queues', job.queue)}>${job.queue}</a></td>
       <td data-label="State"><${State} of=${job.state} /> ${
         job.state === 'ready' && html`<${WhyWaiting} queue=${job.queue} limit=${job.limit} isShort />`
-      }${job.state === 'blocked' && job.reason === 'external' && html`<small>awaits an event</small>`}</td>
+      }<${Remark} job=${job} /></td>
       <td data-label="When"><span>${label} <${Time} at=${job[field]} /></span></td>
       <td data-label="Duration">${durationOf(job)}</td>
       <td data-label="Attempts" class="number">${attemptOfLimit(job)}</td>

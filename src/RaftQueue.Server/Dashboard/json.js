@@ -36,6 +36,10 @@ export function parseJob(text) {
 /** Removes insignificant whitespace from JSON text. */
 export const compact = (text) => text.replace(/"(?:[^"\\]|\\.)*"|\s+/g, (part) => (part[0] === '"' ? part : ''));
 
+/** Returns a form of JSON text that is the same for any whitespace and string escapes. Numbers stay as they are written. */
+export const canonical = (text) =>
+  compact(text).replace(new RegExp(stringPattern, 'g'), (string) => JSON.stringify(JSON.parse(string)));
+
 /** Indents JSON text for display. */
 export function pretty(text) {
   let line = '\n';

@@ -5,7 +5,7 @@ import { count, duration, plural } from './format.js';
 import { Dialog, Failure } from './parts.js';
 import { mayEdit } from './session.js';
 
-export function describeLimits({ concurrency, groupConcurrency, rate, maxJobs, onFull, deadLetterQueue, defaults }) {
+export function describeLimits({ concurrency, groupConcurrency, rate, maxJobs, onFull, onDead, deadLetterQueue, defaults }) {
   return [
     concurrency && `Concurrency limit: ${plural(concurrency, 'job')}.`,
     groupConcurrency && `Concurrency limit per group: ${plural(groupConcurrency, 'job')}.`,
@@ -17,6 +17,7 @@ export function describeLimits({ concurrency, groupConcurrency, rate, maxJobs, o
     maxJobs &&
       `Size limit: ${plural(maxJobs, 'unfinished job')}. ` +
         `Further jobs ${onFull === 'wait' ? 'wait for capacity' : 'are rejected'}.`,
+    onDead === 'hold' && 'A dead job holds its ordered group.',
     deadLetterQueue && `Dead letter queue: ${deadLetterQueue}.`,
     defaults?.timeoutMs && `Default timeout per attempt: ${duration(defaults.timeoutMs)}.`,
   ].filter(Boolean);
@@ -37,7 +38,7 @@ export function Limits({ name, settings, saved }) {
     }`;
 }
 
-function Form({ name, settings: { concurrency, rate, maxJobs, onFull, deadLetterQueue, defaults }, done, cancel }) {
+function Form({ name, settings: { concurrency, rate, maxJobs, onFull, onDead, deadLetterQueue, defaults }, done, cancel }) {
   const [error, setError] = useState(null);
   const save = async (event) => {
     event.preventDefault();
@@ -53,6 +54,8 @@ function Form({ name, settings: { concurrency, rate, maxJobs, onFull, deadLetter
         rate: permits && { permits, perMs: number('seconds', 1000) ?? 1000 },
         maxJobs: number('maxJobs'),
         onFull: fields.onFull.value || null,
+        // An unchanged value is omitted, because cluster version 4 does not know the field.
+        onDead: fields.onDead.value === (onDead ?? 'continue') ? undefined : fields.onDead.value,
         // An unchanged dead letter queue is omitted, because the token may not have access to it.
         deadLetterQueue: target === deadLetterQueue ? undefined : target || null,
         defaults: timeoutMs || hasOtherDefaults || !mayEdit() ? { timeoutMs } : null,
@@ -79,8 +82,13 @@ function Form({ name, settings: { concurrency, rate, maxJobs, onFull, deadLetter
           <option value="wait" selected=${onFull === 'wait'}>wait for capacity</option>
         </select></label>
       </div>
+      <label>When a job dies, its ordered group<select name="onDead">
+          <option value="continue">continues with the next job</option>
+          <option value="hold" selected=${onDead === 'hold'}>waits for the dead job</option>
+        </select></label>
       <label>Dead letter queue <input name="deadLetterQueue" defaultValue=${deadLetterQueue} placeholder="none" />
-        <small>Dead jobs are moved to this queue.</small></label>
+        <small>Dead jobs are moved to this queue, unless they have dependencies or a resume state, or hold their
+          ${' '}group.</small></label>
       <label>Timeout per attempt (seconds) ${input('timeout', defaults?.timeoutMs && defaults.timeoutMs / 1000, 0.001)}
         <small>An attempt that runs longer fails. Applies to new jobs that do not set their own timeout.</small></label>
       <div class="buttons"><button type="button" onClick=${cancel}>Cancel</button><button class="main">Save</button></div>

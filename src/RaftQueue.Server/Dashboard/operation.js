@@ -6,7 +6,7 @@ import { readJobs } from './job-lists.js';
 import { Failure } from './parts.js';
 
 const maxCounted = 1000;
-const skipReasons = 'unique key in use, completed with an error, being cancelled, or state changed';
+const skipReasons = 'unique key in use, a later version succeeded, completed with an error, being cancelled, or state changed';
 
 const readRemaining = (path) => readJobs(path, 'cancelRequested', maxCounted);
 

@@ -1,7 +1,8 @@
 // Edits a job's payload and optionally runs the job immediately, because a bad payload is the usual cause of a dead job.
-import { html, useEffect, useRef, useState } from './lib/preact.js';
-import { compact, pretty } from './json.js';
+import { html, useEffect, useMemo, useRef, useState } from './lib/preact.js';
+import { canonical, compact, pretty } from './json.js';
 import { changeWithMessages, MessageChoice, useMessages } from './resume/messages.js';
+import { StartOverDialog } from './resume/state.js';
 
 /** The label of the button that saves and runs the job, by state. A ready job needs no such button. */
 const runs = {
@@ -17,26 +18,31 @@ export function PayloadForm({ job, path, refresh, close }) {
   const [version, setVersion] = useState(job.version); // null means the version that is currently displayed
   const [error, setError] = useState(null);
   const [busy, setBusy] = useState(false);
+  const [unconfirmed, setUnconfirmed] = useState(null); // the name of the button that was pressed
   const messageCount = useMessages(path).data?.length ?? 0;
   const [choice, setChoice] = useState('');
   const input = useRef(null);
   useEffect(() => input.current.focus(), []);
+  // An unchanged payload is not sent, because cluster version 4 starts the job over even if only whitespace differs.
+  const isNew = useMemo(() => canonical(text) !== canonical(job.payload), [text, job.payload]);
+  const clearsState = isNew && job.resumeState !== undefined;
+  const asksForChoice = isNew || job.state === 'succeeded';
 
-  const save = async (event) => {
-    event.preventDefault();
-    try {
-      JSON.parse(text);
-    } catch (problem) {
-      return setError(`Invalid JSON: ${problem.message}. Strings must be quoted, as in "hello".`);
-    }
-    const isRun = event.submitter.name === 'run';
+  const save = async (button) => {
     const isWaiting = job.state === 'scheduled';
+    const members = [
+      isNew && `"payload":${compact(text)}`,
+      clearsState && '"resumeState":null',
+      button === 'run' && isWaiting && '"delayMs":0',
+    ].filter(Boolean);
+    const expected = version ?? job.version;
     let saved;
+    setUnconfirmed(null);
     setBusy(true);
     try {
-      const members = [`"payload":${compact(text)}`, ...(isRun && isWaiting ? ['"delayMs":0'] : [])];
-      saved = await changeWithMessages('PATCH', path, members, choice, version ?? job.version);
-      if (isRun && !isWaiting) await changeWithMessages('POST', `${path}/retry`, [], choice, saved.version);
+      if (members.length > 0) saved = await changeWithMessages('PATCH', path, members, isNew && choice, expected);
+      if (button === 'run' && !isWaiting)
+        await changeWithMessages('POST', `${path}/retry`, [], asksForChoice && choice, saved?.version ?? expected);
       await close();
     } catch (problem) {
       if (problem.status === undefined) throw problem;
@@ -51,9 +57,21 @@ export function PayloadForm({ job, path, refresh, close }) {
       setBusy(false);
     }
   };
+  const submit = async (event) => {
+    event.preventDefault();
+    try {
+      JSON.parse(text);
+    } catch (problem) {
+      return setError(`Invalid JSON: ${problem.message}. Strings must be quoted, as in "hello".`);
+    }
+    if (!clearsState) return await save(event.submitter.name);
+    setVersion(version ?? job.version); // the confirmation does not cover steps that finish later
+    setUnconfirmed(event.submitter.name);
+  };
   const run = runs[job.state];
+  const dismiss = () => setUnconfirmed(null);
   return html`
-    <form class="card fields" onSubmit=${save}>
+    <form class="card fields" onSubmit=${submit}>
       <div class="field">
         <label for="payload">Payload (JSON)</label>
         <textarea id="payload" ref=${input} rows=${Math.min(24, Math.max(4, text.split('\n').length + 1))} spellcheck=${false}
@@ -65,12 +83,12 @@ export function PayloadForm({ job, path, refresh, close }) {
             }}></textarea>
         <small id="payload-error">${error && html`<span class="alarm" role="alert">${error}</span>`}</small>
       </div>
-      ${job.resumeState !== undefined && html`<p class="notice">Saving clears the resume state, so the job starts over.</p>`}
-      <${MessageChoice} count=${messageCount} choice=${choice} setChoice=${setChoice} />
+      ${asksForChoice && html`<${MessageChoice} count=${messageCount} choice=${choice} setChoice=${setChoice} />`}
       <div class="buttons">
         <button type="button" onClick=${close}>Cancel</button>
-        <button name="save" class=${run ? '' : 'main'} disabled=${busy}>Save</button>
+        <button name="save" class=${run ? '' : 'main'} disabled=${busy} formnovalidate=${!isNew}>Save</button>
         ${run && html`<button name="run" class="main" disabled=${busy}>${run}</button>`}
       </div>
-    </form>`;
+    </form>
+    ${unconfirmed && html`<${StartOverDialog} job=${job} confirm=${() => save(unconfirmed)} close=${dismiss} />`}`;
 }

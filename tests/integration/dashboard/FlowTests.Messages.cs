@@ -37,6 +37,7 @@ public sealed partial class FlowTests
             await page.GetByLabel("The job has 2 messages").SelectOptionAsync("keep");
             await SaveAsync(page, "message-choice");
             await page.GetByRole(AriaRole.Button, new() { Name = "Save", Exact = true }).ClickAsync();
+            await page.GetByRole(AriaRole.Button, new() { Name = "Save and start over" }).ClickAsync();
             await Expect(page.GetByLabel("Payload (JSON)")).ToHaveCountAsync(0);
             await Expect(messages.GetByRole(AriaRole.Term)).ToHaveCountAsync(2);
 

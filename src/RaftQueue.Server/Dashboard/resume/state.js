@@ -4,7 +4,7 @@ import { change } from '../api.js';
 import { stateCounts } from '../flow/parts.js';
 import { count, dateTime, plural } from '../format.js';
 import { compact, inside, pretty } from '../json.js';
-import { Action } from '../parts.js';
+import { Action, Dialog } from '../parts.js';
 import { may, mayEdit } from '../session.js';
 import { plannerOf, RetryFromStep } from './step-retry.js';
 
@@ -101,6 +101,28 @@ export function ResumeState({ job, path, refresh }) {
         html`<${Action} kind="danger" press=${clear} question=${question}>Clear resume state<//>`
       }
     </section>`;
+}
+
+/** Asks before a new payload clears the resume state. */
+export function StartOverDialog({ job, confirm, close }) {
+  const steps = sectionsOf(job)?.steps ?? [];
+  return html`
+    <${Dialog} title="Start the job over?" close=${close}>
+      <p>A new payload clears the resume state.${' '}
+        ${steps.length > 0 ? 'The job will forget these finished steps:' : 'The job will repeat the work that it has done.'}</p>
+      ${
+        steps.length > 0 &&
+        html`<ul class="step-names" tabindex="0" aria-label="Finished steps">${steps.map(
+          ([name]) => html`<li key=${name}><code>${name}</code></li>`,
+        )}</ul>`
+      }
+      <p><strong>Nothing is undone.</strong> If the job has reversed earlier work, such as a payment, enqueue a new
+        ${' '}job instead.</p>
+      <div class="buttons">
+        <button type="button" onClick=${close}>Go back</button>
+        <button type="button" class="danger" onClick=${confirm}>Save and start over</button>
+      </div>
+    <//>`;
 }
 
 function failureOf(name, json) {

@@ -2,11 +2,10 @@
 import { change, get, getAll } from '../api.js';
 import { to } from '../address.js';
 import { headline, withoutIds } from '../format.js';
-import { bulkFilter, readJobs, waitForOperation } from '../job-lists.js';
+import { bulkFilter, maxIds, readJobs, waitForOperation } from '../job-lists.js';
 import { deadReasons } from '../parts.js';
 import { isRestricted } from '../session.js';
 
-const maxIds = 100;
 const maxTextBytes = 256;
 const maxCandidates = 3;
 

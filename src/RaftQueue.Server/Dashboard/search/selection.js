@@ -2,32 +2,51 @@
 import { html, useState } from '../lib/preact.js';
 import { ApiError, change } from '../api.js';
 import { count, plural } from '../format.js';
-import { isRejected, retry, waitForOperation } from '../job-lists.js';
+import { isRejected, maxIds, waitForOperation } from '../job-lists.js';
 import { Action } from '../parts.js';
 
-const skipped = 'skipped (state changed, or unique key in use)';
+const skipped = 'skipped (state changed, unique key in use, or a later version succeeded)';
 
 async function cancel(id) {
   const { state } = await change('DELETE', `jobs/${id}`);
   return state === 'cancelled' ? 'cancelled' : 'signaled to stop';
 }
 
-/** Only a bulk operation can delete jobs. It names their queue, because a token may be limited to some queues. */
-async function remove(jobs) {
+/** Returns how many of one queue's jobs were changed. The filter names the queue, because a token may be limited to some. */
+async function changeInBulk(action, jobs) {
   const state = [...new Set(jobs.map((job) => job.state))]; // the rows of a search may be outdated
-  const filter = { queue: jobs[0].queue, id: jobs.map((job) => job.id), state };
-  const { operation } = await change('POST', 'jobs/bulk', { action: 'delete', filter });
-  const { changed } = await waitForOperation(operation);
+  const ids = jobs.map((job) => job.id).toSorted(); // oldest first
+  let changed = 0;
+  while (ids.length > 0) {
+    const filter = { queue: jobs[0].queue, id: ids.splice(0, maxIds), state };
+    const { operation } = await change('POST', 'jobs/bulk', { action, filter });
+    changed += (await waitForOperation(operation)).changed;
+  }
+  return changed;
+}
+
+/** Only a bulk operation can delete jobs. */
+async function remove(jobs) {
+  const changed = await changeInBulk('delete', jobs);
   return jobs.map((_, index) => (index < changed ? 'deleted' : 'skipped (state changed, or gone)'));
+}
+
+/** A bulk operation retries the oldest job first, which keeps a group's order, and skips the outdated versions of a job. */
+async function retry(jobs) {
+  const changed = await changeInBulk('retry', jobs);
+  const rejected = jobs.filter(isRejected).length;
+  return jobs.map((_, index) =>
+    index < changed ? 'retried' : index < changed + rejected ? 'skipped (completed with an error)' : skipped,
+  );
 }
 
 /** `run` handles the jobs that have the same `batchBy` field, and returns an outcome for each. */
 const actions = [
   {
     name: 'Retry',
-    batchBy: 'id',
+    batchBy: 'queue',
     appliesTo: ({ state }) => state === 'dead' || state === 'cancelled',
-    run: async ([job]) => [isRejected(job) ? 'skipped (completed with an error)' : (await retry(job.id)) ? 'retried' : skipped],
+    run: retry,
     effect: 'The jobs will run again with their attempt counts reset.',
     others: 'not dead or cancelled',
   },
@@ -35,9 +54,10 @@ const actions = [
     name: 'Cancel',
     kind: 'danger',
     batchBy: 'id',
-    appliesTo: (job) => !job.finishedAt,
+    appliesTo: (job) => !job.finishedAt || job.holdsGroup,
     run: async ([{ id }]) => [await cancel(id)],
     effect: 'Waiting jobs will not run. Running jobs are signaled to stop, but may still finish.',
+    effectOnHolders: 'The groups that dead jobs hold will continue without them.',
     others: 'already finished',
   },
   {
@@ -93,9 +113,10 @@ export function SelectionBar({ jobs, selection: { ids, setIds, result, setResult
   const button = (action) => {
     const affected = selected.filter(action.appliesTo);
     const others = selected.length - affected.length;
+    const effect = [action.effect, affected.some((job) => job.holdsGroup) && action.effectOnHolders].filter(Boolean).join(' ');
     const question = {
       title: `${action.name} ${plural(affected.length, 'selected job')}?`,
-      text: `${action.effect}${others > 0 ? ` ${plural(others, 'other selected job')} will be skipped (${action.others}).` : ''}`,
+      text: `${effect}${others > 0 ? ` ${plural(others, 'other selected job')} will be skipped (${action.others}).` : ''}`,
       yes: `${action.name} jobs`,
     };
     return (

@@ -2,6 +2,7 @@
 import { html, useMemo, useState } from '../lib/preact.js';
 import { change, get, useLive } from '../api.js';
 import { to } from '../address.js';
+import { JobNotices } from '../attention.js';
 import { CancelTree, mayHaveTree } from '../flow/cancel-tree.js';
 import { FlowSummary, JobLinks, relativesOf, useFlowOfJob } from '../flow/parts.js';
 import { attemptOfLimit, count, dateTime, duration, errorSummary, headline, plural, shortId } from '../format.js';
@@ -72,6 +73,7 @@ export function Job({ id }) {
     }
     <${Failure} error=${error} />
     <${ReleaseNotice} job=${job} />
+    <${JobNotices} job=${job} />
     <${LastFailure} job=${job} />
     ${isDead && payload}
     <${CurrentWait} job=${job} flow=${flow.data} />
@@ -136,6 +138,12 @@ function ErrorText({ error, label }) {
     }`;
 }
 
+function effectOfCancel(job) {
+  if (job.state === 'leased') return 'The worker will be signaled to stop, but may still finish the job.';
+  if (job.holdsGroup) return 'The later jobs of its group will run without it.';
+  return `The job will not ${job.external ? 'accept its event' : 'run'} unless you retry it.`;
+}
+
 function Buttons({ job, path, refresh }) {
   const act = (method, where, body) => async () => {
     await change(method, where, body);
@@ -146,10 +154,7 @@ function Buttons({ job, path, refresh }) {
   const retry = act('POST', `${path}/retry`);
   const cancel = {
     title: 'Cancel this job?',
-    text:
-      job.state === 'leased'
-        ? 'The worker will be signaled to stop, but may still finish the job.'
-        : `The job will not ${job.external ? 'accept its event' : 'run'} unless you retry it.`,
+    text: effectOfCancel(job),
     yes: 'Cancel job',
   };
   const force = {
@@ -190,8 +195,7 @@ function Buttons({ job, path, refresh }) {
     }
     ${job.state === 'succeeded' && html`<${Action} key="again" press=${runAgain} question=${again}>Run again<//>`}
     ${
-      !job.finishedAt &&
-      !job.cancelRequested &&
+      (job.holdsGroup || (!job.finishedAt && !job.cancelRequested)) &&
       html`<${Action} key="cancel" kind="danger" press=${act('DELETE', path)} question=${cancel}>Cancel<//>`
     }
     ${
@@ -211,7 +215,11 @@ function Facts({ job, flow }) {
   );
   const { parent, followUps, dependents } = relativesOf(job, flow);
   const links = (others) => others.length > 0 && html`<${JobLinks} jobs=${others} flow=${flow} />`;
-  const awaited = { dependency: plural(open.length, 'other job'), external: 'an event' };
+  const awaited = {
+    dependency: plural(open.length, 'other job'),
+    external: 'an event',
+    predecessor: 'an earlier job with its unique key',
+  };
   const ending = job.external && job.reason === 'expired' ? 'timed out' : (deadReasons[job.reason] ?? job.reason);
   const facts = {
     State: html`<${State}
@@ -232,6 +240,7 @@ function Facts({ job, flow }) {
     Finished: at(job.finishedAt),
     'Completed by': job.completedBy,
     'Unique key': job.uniqueKey && jobs('uniqueKey', job.uniqueKey),
+    'Runs after': job.predecessor && html`<a href=${to('jobs', job.predecessor)}>Job ${shortId(job.predecessor)}</a>`,
     Group: job.group && jobs('group', job.group),
     Limits: job.limits && html`<${LimitsOfJob} names=${job.limits} />`,
     Parent: links(parent),

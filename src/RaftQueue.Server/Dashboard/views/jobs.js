@@ -10,7 +10,7 @@ import { Reasons } from '../reasons.js';
 import { useSample } from '../samples.js';
 import { SearchStatus, isTextSearch, useTextSearch } from '../search/text-search.js';
 import { isRestricted, may } from '../session.js';
-import { JobFilter, countJobs, read, unknownNames, words } from '../job-filter.js';
+import { JobFilter, countJobs, fitsFlags, read, unknownNames, words } from '../job-filter.js';
 import { Operation, retryNowQuestion } from '../operation.js';
 
 const pageSize = 50;
@@ -42,6 +42,11 @@ const changes = [
     effect: 'This cannot be undone.',
   },
 ];
+
+/** The only dead jobs that can be cancelled are those that hold their groups. */
+const changesOfHolders = changes.map((one) =>
+  one.action === 'cancel' ? { ...one, states: ['dead'], effect: 'The later jobs of their groups will run without them.' } : one,
+);
 
 const search = (path) => {
   const start = Date.now();
@@ -92,7 +97,7 @@ function JobList({ filter, cursor }) {
         !filter.error &&
         !filter.holdsLimit &&
         html`<${RetryNow} filter=${filter} sample=${sample} begin=${begin} />
-        ${changes.map(
+        ${(filter.holdsGroup ? changesOfHolders : changes).map(
           (one) => html`<${BulkAction} key=${one.action} one=${one} filter=${filter} sample=${sample} begin=${begin} />`,
         )}`
       }
@@ -126,7 +131,8 @@ function JobList({ filter, cursor }) {
 
 /** The message shown if no jobs match the filter. */
 function none(filter) {
-  const isKept = filter.state?.every((state) => state !== 'succeeded' && state !== 'cancelled');
+  const isKept =
+    filter.holdsGroup || filter.unreadMessages || filter.state?.every((state) => state !== 'succeeded' && state !== 'cancelled');
   return (
     `No ${filter.state ? `${filter.state.map(stateName).join(' or ')} ` : ''}jobs${words(filter)}.` +
     `${isKept ? '' : ' Finished jobs are retained for a limited time.'}`
@@ -144,7 +150,9 @@ function RetryNow({ filter, sample, begin }) {
 /** A bulk action button for all matching jobs on all pages. It is shown only if the action applies to the filter. */
 function BulkAction({ one, filter, sample, begin }) {
   // Retrying jobs are included in scheduled.
-  const states = one.states.filter((state) => (filter.state ? filter.state.includes(state) : state !== 'retrying'));
+  const states = one.states
+    .filter((state) => (filter.state ? filter.state.includes(state) : state !== 'retrying'))
+    .filter((state) => fitsFlags(filter, state));
   const number = countJobs(sample, filter, states);
   if (states.length === 0 || number === 0 || (filter.tree && one.action !== 'cancel')) return null;
   const question = {

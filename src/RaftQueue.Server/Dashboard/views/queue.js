@@ -2,6 +2,7 @@
 import { html, useState } from '../lib/preact.js';
 import { change, useLive } from '../api.js';
 import { to } from '../address.js';
+import { QueueNotices } from '../attention.js';
 import { capital, count, duration, plural } from '../format.js';
 import { History } from '../history/history.js';
 import { Limits, describeLimits } from '../limits.js';
@@ -27,6 +28,7 @@ export function Queue({ address }) {
     <//>
     <${Failure} error=${error} />
     ${paused && html`<p class="notice">This queue is paused. Jobs can be enqueued, but none are leased until it is resumed.</p>`}
+    <${QueueNotices} queue=${queue} />
     ${
       unfinished > 0.8 * settings.maxJobs &&
       html`<p class="notice">

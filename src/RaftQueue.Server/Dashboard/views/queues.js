@@ -2,6 +2,7 @@
 import { html, useReducer } from '../lib/preact.js';
 import { change } from '../api.js';
 import { to } from '../address.js';
+import { QueueBadges } from '../attention.js';
 import { capital, count, duration, rate } from '../format.js';
 import { JobType } from '../history/history.js';
 import { Action, Empty, Heading, State, countOf, stateName, states } from '../parts.js';
@@ -83,7 +84,8 @@ function Row({ queue }) {
     <tr>
       <td
         data-label="Queue"><span><a href=${to('queues', name)}>${name}</a> ${paused && html`<${State} of="paused" />`}
-        ${whyWaiting(queue)?.isUnattended && html`<${WhyWaiting} queue=${name} isShort />`}</span></td>
+        ${whyWaiting(queue)?.isUnattended && html`<${WhyWaiting} queue=${name} isShort />`}
+        <${QueueBadges} queue=${queue} /></span></td>
       ${states.map((state) =>
         cell(title(state), countOf(queue, state), count(countOf(queue, state)), to('jobs', '', { queue: name, state })),
       )}

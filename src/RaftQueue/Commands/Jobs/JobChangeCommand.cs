@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Text;
 using System.Text.Json;
 using RaftQueue.Client;
-using RaftQueue.Client.Models;
 using RaftQueue.Output;
 
 namespace RaftQueue.Commands;

@@ -136,12 +136,12 @@ public sealed partial class JobModel
         for (bool behind = HasTimerBacklog; behind && overdueBudget > 0 && queue.FirstDue(Now) is { } due; overdueBudget--)
             FireTimer(_jobs[due], BecomesDueAt);
         if (LeasesLeft(queue) > 0)
-            Nominate(queue);
+            Reservations.Nominate(queue);
         for (ModelJob? last = null; request.HasRoom && LeasesLeft(queue) > 0 && NextReady(queue) is { } job; last = job)
         {
             if (Limits.Outranks(last, job))
             {
-                Nominate(queue);
+                Reservations.Nominate(queue);
                 continue;
             }
 
@@ -253,7 +253,7 @@ public sealed partial class JobModel
         ChangeSettings(queue.Settings, replaceAll, patch);
         ChangeDeadLetterQueue(queue, previousTarget);
         queue.FormerGroupConcurrency.Add((previousConcurrency, Now));
-        ChangeLimits(queue, limits);
+        Reservations.ChangeLimits(queue, limits);
         ChangeRate(queue);
         ScheduleAdmission(queue, previousConcurrency);
         TrimLater(queue);
@@ -265,7 +265,7 @@ public sealed partial class JobModel
         Granting?.Invoke(job);
         Groups.MembersAfter(job).ToList().ForEach(InvalidateExpiredToken);
         Limits.Start(job);
-        RecordOvertaking(job);
+        Reservations.RecordOvertaking(job);
         RemoveFromLists(job, usesTurn: true);
         job.BorrowsGroupSlot = job is { Group: not null, HasGroupSlot: false };
         if (job.BorrowsGroupSlot)

@@ -23,7 +23,7 @@ public sealed partial class JobModel
         ModelQueue queue = Queue(name) ?? AddQueue(name);
         queue.IsPaused = isPause;
         if (isPause)
-            Withdraw(queue);
+            Reservations.Withdraw(queue);
         return Accept(key, Rows([$"{created} {TextOf(queue)}"]));
     }
 

@@ -26,6 +26,8 @@ public sealed partial class JobModel
         set => Limits.Gates = value;
     }
 
+    private ModelReservations Reservations => field ??= new(this);
+
     /// <summary>Sets or removes a named limit.</summary>
     /// <param name="limit">The new setting, or null to remove the limit.</param>
     /// <param name="key">The idempotency key.</param>
@@ -72,7 +74,7 @@ public sealed partial class JobModel
             + ViewText.GroupBlocked(Groups.BlockedSince(queue));
     }
 
-    private void EnterLimited(ModelJob job, long turn)
+    internal void EnterLimited(ModelJob job, long turn)
     {
         job.LimitedEntry = (WaitListNumber(job.Limits), -job.Priority, !job.WasRequeued, turn, job.Sequence);
         job.Queue.Limited.Add(job.LimitedEntry.Value);
@@ -82,7 +84,7 @@ public sealed partial class JobModel
     private void LeaveLimited(ModelJob job)
     {
         if (job.Queue.Nominee == job)
-            Withdraw(job.Queue);
+            Reservations.Withdraw(job.Queue);
         if (job.LimitedEntry is { } place)
             job.Queue.Limited.Remove(place);
         job.LimitedEntry = null;
@@ -102,7 +104,7 @@ public sealed partial class JobModel
     {
         ModelJob? free = FreeOfLimits(queue).FirstOrDefault();
         ModelJob? other = queue.FirstReady is { } first && Limits.HavePermits(first) ? first : null;
-        ModelJob? next = free is not null && (other is null || GoesFirst(free, other)) ? free : other;
+        ModelJob? next = free is not null && (other is null || ModelSubqueues.GoesFirst(free, other)) ? free : other;
         return
             queue is { IsNomineeOvertaken: true, Nominee: { } nominee }
             && Limits.HavePermits(nominee)

@@ -64,7 +64,7 @@ public sealed partial class JobModel
         string? deadLetterQueue = queue.Settings.DeadLetterQueue;
         queue.Settings.Change(replaceAll: true, new ModelMap());
         ChangeDeadLetterQueue(queue, deadLetterQueue);
-        ChangeLimits(queue, limits);
+        Reservations.ChangeLimits(queue, limits);
         ChangeRate(queue);
         Begin(CommandType.DeleteQueue, BulkAction.Delete, queue, new ModelFilter());
         queue.IsDeleted = true;

@@ -45,7 +45,8 @@ public sealed partial class JobModel
         int wanted = 1 + (body.Length / 32);
         if (type == CommandType.Tick)
         {
-            Require.Readable(TickCommand.TryRead(body, out int percent, out _commitMs));
+            Require.Readable(TickCommand.TryRead(body, out int percent, out int commitMs));
+            Reservations.CommitMs = commitMs;
             wanted = 10 * percent;
             _running.FindAll(operation => operation.DoneAt is null).ForEach(operation => operation.Ticks++);
         }

@@ -100,6 +100,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private long NextTimerAt =>
         _timers.Count == 0 || _timers.Min.Time == ModelJob.RetainUntilMoved ? long.MaxValue : _timers.Min.Time;
 
+    private ModelSubqueues Subqueues => field ??= new(this);
+
     public ModelQueue? Queue(string name) => _queues.GetValueOrDefault(name);
 
     /// <summary>
@@ -121,6 +123,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     public ModelJob? Find(ulong sequence) => Kept(sequence) is { Queue.IsDeleted: false } job ? job : null;
 
     private ModelJob? Kept(ulong sequence) => _jobs.TryGetValue(sequence, out ModelJob? job) && !job.IsRemoved ? job : null;
+
+    internal ModelJob JobAt(ulong sequence) => _jobs[sequence];
 
     public ModelJob? FindIncludingRemoved(ulong sequence) => _jobs.GetValueOrDefault(sequence);
 
@@ -329,7 +333,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         if (!Groups.TryEnter(job, Now))
             return;
         job.State = JobState.Ready;
-        if (TryEnterSubqueue(job))
+        if (Subqueues.TryEnter(job))
             return;
         if (job.Limits.Count > 0)
             EnterLimited(job, ++job.Queue.LastTurn);
@@ -340,7 +344,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// <summary>Removes the job from whichever list of ready, finished or waiting jobs contains it.</summary>
     private void RemoveFromLists(ModelJob job, bool usesTurn = false)
     {
-        LeaveSubqueue(job, usesTurn);
+        Subqueues.Leave(job, usesTurn);
         Groups.LeaveWaitList(job);
         job.ListNode.List?.Remove(job.ListNode);
         LeaveLimited(job);

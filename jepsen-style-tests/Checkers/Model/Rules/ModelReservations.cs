@@ -7,27 +7,30 @@ namespace RaftQueue.Checkers.Model;
 /// Permit reservations, which keep a job that needs permits from several limits from being starved by later jobs. A permit is
 /// reserved only while a worker is polling the job's queue and each of the job's limits is able to free a permit.
 /// </summary>
-public sealed partial class JobModel
+internal sealed class ModelReservations(JobModel model)
 {
     private const long ClaimMs = 6_000;
-
-    private int _commitMs; // as reported by the last tick
     private const int MaxLinesExamined = 32;
+
+    /// <summary>The duration of a commit, as reported by the last tick.</summary>
+    public int CommitMs { get; set; }
+
+    private ModelLimits Limits => model.Limits;
 
     /// <summary>
     /// Called when a worker polls the queue. Selects the queue's first job that needs permits from several limits (the nominee)
     /// and registers it with each of those limits (a claim), unless an earlier job is registered with one of them. Permits are
     /// reserved for the nominee only after a younger job has started ahead of it.
     /// </summary>
-    private void Nominate(ModelQueue queue)
+    public void Nominate(ModelQueue queue)
     {
         bool hasLimits = queue.Settings.DefaultLimits.Count > 0;
-        if (!hasLimits && !queue.Limited.Any(place => _jobs[place.Sequence].Limits.Count > 1))
+        if (!hasLimits && !queue.Limited.Any(place => model.JobAt(place.Sequence).Limits.Count > 1))
             return;
         IEnumerable<ModelJob> heads = queue
             .Limited.DistinctBy(place => place.Line)
             .OrderBy(place => (place.Priority, place.IsNew, place.Turn))
-            .Select(place => _jobs[place.Sequence]);
+            .Select(place => model.JobAt(place.Sequence));
         ModelJob? limited = heads
             .Where(job => hasLimits || job.Limits.Count > 1)
             .Take(MaxLinesExamined)
@@ -63,14 +66,14 @@ public sealed partial class JobModel
             return;
         foreach (ModelJob rival in rivals)
             Limits.DropClaims(rival);
-        Limits.Claim(nominee, Now + ClaimMs + (3L * _commitMs));
+        Limits.Claim(nominee, model.Now + ClaimMs + (3L * CommitMs));
     }
 
     /// <summary>
     /// Called after a job has taken its permits. If it took the last permit of a limit that an earlier job has claimed, permits
     /// are reserved for the earlier job, provided that later jobs exhausted all those it lacks. Earlier, more limits sufficed.
     /// </summary>
-    private void RecordOvertaking(ModelJob job)
+    public void RecordOvertaking(ModelJob job)
     {
         foreach (string name in job.AllLimits)
         {
@@ -80,23 +83,23 @@ public sealed partial class JobModel
             queue.LostLimits.Remove(name);
             if (!Precedes(claim.Job, job))
                 continue;
-            if (Gates.ReservesAgainstAllRivals)
+            if (model.Gates.ReservesAgainstAllRivals)
                 queue.LostLimits.Add(name);
             bool waitsForEarlierJobs = claim
                 .Job.AllLimits.Except(queue.LostLimits)
                 .Any(other => !Limits.HasPermit(other, claim.Job));
-            bool anyRivalCounts = Gates.ReservesAgainstAllRivals && (queue.IsNomineeOvertaken || !waitsForEarlierJobs);
-            bool needsFewer = !Gates.TreatsAllRivalsAlike && Limits.PermitsOf(job).Length < Limits.PermitsOf(claim.Job).Length;
+            bool anyRivalCounts = model.Gates.ReservesAgainstAllRivals && (queue.IsNomineeOvertaken || !waitsForEarlierJobs);
+            bool needsFewer = !model.Gates.TreatsAllRivalsAlike && Limits.PermitsOf(job).Length < Limits.PermitsOf(claim.Job).Length;
             queue.IsOvertakenByFewerLimits |= needsFewer;
             if (!anyRivalCounts && !needsFewer)
                 continue;
-            Coverage.Add("jobs for which permits were reserved");
+            model.Coverage.Add("jobs for which permits were reserved");
             queue.IsNomineeOvertaken = true;
             Limits.Claim(claim.Job, claim.UntilMs);
         }
     }
 
-    private void Withdraw(ModelQueue queue)
+    public void Withdraw(ModelQueue queue)
     {
         if (queue.Nominee is { } nominee)
             Limits.DropClaims(nominee);
@@ -108,14 +111,14 @@ public sealed partial class JobModel
     /// Called when the queue's settings change. Updates the queue's leased jobs so that each counts against the concurrency of
     /// every limit that now applies to it. Rate limits are not charged, because the jobs have already started.
     /// </summary>
-    private void ChangeLimits(ModelQueue queue, IReadOnlyList<string> before)
+    public void ChangeLimits(ModelQueue queue, IReadOnlyList<string> before)
     {
         if (before.SequenceEqual(queue.Settings.DefaultLimits))
             return;
         Withdraw(queue);
-        foreach (ModelJob job in _jobs.Values.Where(job => job.Queue == queue && job.State == JobState.Leased && !job.IsRemoved))
+        foreach (ModelJob job in model.Jobs.Where(job => job.Queue == queue && job.State == JobState.Leased && !job.IsRemoved))
         {
-            Coverage.Add("leases whose queue's limits changed");
+            model.Coverage.Add("leases whose queue's limits changed");
             Limits.Release([.. job.Limits.Union(before)]);
             Limits.Take(job.AllLimits, starts: false);
         }

@@ -4,10 +4,10 @@ namespace RaftQueue.Checkers.Model;
 /// Fairness between groups. Of a group's ready jobs with the same priority and limits (a subqueue), only the first has a place in
 /// the delivery order. When it is leased, the next one goes to the end of that order.
 /// </summary>
-public sealed partial class JobModel
+internal sealed class ModelSubqueues(JobModel model)
 {
     /// <summary>Adds a job that has become ready to its subqueue. Returns false if it belongs in none.</summary>
-    private bool TryEnterSubqueue(ModelJob job)
+    public bool TryEnter(ModelJob job)
     {
         if (job.AnyGroup is null)
             return false;
@@ -17,9 +17,9 @@ public sealed partial class JobModel
         subqueue.Add(job);
         job.WasInBacklog = subqueue.Count > 1;
         if (job.WasInBacklog)
-            Coverage.Add("jobs that waited for their group's turn");
+            model.Coverage.Add("jobs that waited for their group's turn");
         else
-            TakePlace(job, ++job.Queue.LastTurn, job.RunAt < Now ? Now : null, before: null);
+            TakePlace(job, ++job.Queue.LastTurn, job.RunAt < model.Now ? model.Now : null, before: null);
         return true;
     }
 
@@ -27,7 +27,7 @@ public sealed partial class JobModel
     /// Removes a job from its subqueue. If it was the first, the next job goes to the end of the delivery order if the group has
     /// used its turn, and otherwise takes the job's place.
     /// </summary>
-    private void LeaveSubqueue(ModelJob job, bool usesTurn)
+    public void Leave(ModelJob job, bool usesTurn)
     {
         if (job.SubqueueKey is not { } key)
             return;
@@ -35,7 +35,7 @@ public sealed partial class JobModel
         if (subqueue is [var first, var next, ..] && first == job)
         {
             if (usesTurn)
-                TakePlace(next, ++job.Queue.LastTurn, Now, before: null);
+                TakePlace(next, ++job.Queue.LastTurn, model.Now, before: null);
             else
                 TakePlace(next, job.Turn, job.GotPlaceAt, before: job);
         }
@@ -50,7 +50,7 @@ public sealed partial class JobModel
     {
         (job.Turn, job.GotPlaceAt) = (turn, gotPlaceAt);
         if (job.Limits.Count > 0)
-            EnterLimited(job, turn);
+            model.EnterLimited(job, turn);
         else if (before is null)
             job.Queue.Ready[job.Priority].AddLast(job.ListNode);
         else
@@ -58,7 +58,7 @@ public sealed partial class JobModel
     }
 
     /// <summary>Returns whether the next job that has limits is delivered before the next job that has none.</summary>
-    private static bool GoesFirst(ModelJob limited, ModelJob plain)
+    public static bool GoesFirst(ModelJob limited, ModelJob plain)
     {
         if (limited.Priority != plain.Priority)
             return limited.Priority > plain.Priority;

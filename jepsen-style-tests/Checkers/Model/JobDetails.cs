@@ -53,6 +53,8 @@ public sealed record JobDetails
     /// <summary>The time at which an external job stops waiting for its event.</summary>
     public long? ExpiresAt { get; init; }
 
+    public ModelMailbox.Position? AwaitedMessage { get; init; }
+
     public string Limits { get; init; } = "";
 
     /// <summary>

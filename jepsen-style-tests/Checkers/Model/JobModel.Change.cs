@@ -14,7 +14,8 @@ public sealed partial class JobModel
         long? ifVersion,
         ChangedFields fields,
         PlainJob given,
-        (Int128 Key, Int128 Body)? key = null
+        (Int128 Key, Int128 Body)? key = null,
+        MessageChoice messages = default
     )
     {
         Last = new ModelEffect();
@@ -34,6 +35,9 @@ public sealed partial class JobModel
             return Head(ResultCode.StateFull);
         if (ExceededQuota([job.Queue.Name]) is var (exceeded, _))
             return Head(exceeded);
+        bool startsOver = fields.HasFlag(ChangedFields.Payload) && job.DiffersFrom(given, job.Spec.Type);
+        if (startsOver ? LacksChoice(job, messages) : DeletesMessages(job, messages) && job.State != JobState.Succeeded)
+            return Head(ResultCode.HasMessages);
 
         Coverage.Add(
             "change of "
@@ -42,12 +46,12 @@ public sealed partial class JobModel
         );
         Coverage.AddLongJob(job, "change");
         job.Version++;
-        if (fields.HasFlag(ChangedFields.Payload))
-            StartOverIfChanged(job, given, job.Spec.Type, "a new payload");
+        if (startsOver)
+            StartOver(job, messages, "a new payload");
+        else if (DeletesMessages(job, messages))
+            job.Mailbox.Clear();
         if (fields.HasFlag(ChangedFields.ResumeState))
-            ClearResumeState(job, "a change");
-        if (fields.HasFlag(ChangedFields.ResumeState) && job.State.IsFinished())
-            DropWaits(job, "a change");
+            ChangeResumeState(job);
         if (fields.HasFlag(ChangedFields.Payload))
             ChangePayload(job, given);
         if (fields.HasFlag(ChangedFields.Tags))
@@ -69,6 +73,14 @@ public sealed partial class JobModel
             AppendToReady(job);
         OnJobChanged(job);
         return Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()]));
+    }
+
+    private void ChangeResumeState(ModelJob job)
+    {
+        EndMessageWait(job);
+        ClearResumeState(job, "a change");
+        if (job.State.IsFinished())
+            DropWaits(job, "a change");
     }
 
     private static void ChangePayload(ModelJob job, PlainJob given)

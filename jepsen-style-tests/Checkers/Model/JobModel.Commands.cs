@@ -33,9 +33,7 @@ public sealed partial class JobModel
         List<string> missing = Missing(queue, specs);
         if (missing.Count > 0)
             return (ResultCode.JobNotFound, Rows(missing));
-        List<ModelFollowUp?> list = _firing is null ? [.. specs.Select(spec => new ModelFollowUp(name, spec))] : [];
-        foreach ((int position, ModelJob? holder) in Replacements(freed: null).Conflicts(list, held: []))
-            conflicts.Add($"{position} {ResultCode.UniqueConflict} {holder?.Sequence}");
+        conflicts = _firing is null ? ReplacementConflicts(name, specs) : [];
         if (conflicts.Count > 0)
             return (ResultCode.UniqueConflict, Rows(conflicts));
         if (ExceededQuota([name]) is var (exceeded, _))
@@ -67,7 +65,11 @@ public sealed partial class JobModel
         bool? replaced =
             holder is not null && spec.OnConflict == ConflictChoice.Replace ? !spec.IsDead && Replace(holder, spec, owner) : null;
         if (replaced == false && holder!.WaitsToRun)
-            return EnqueueOne(queue, spec.StoreAs(JobState.Dead) with { Error = ModelReplacements.Error }, owner);
+        {
+            string error = ProtectsMessages(holder, spec) ? ModelReplacements.MessagesError : ModelReplacements.Error;
+            return EnqueueOne(queue, spec.StoreAs(JobState.Dead) with { Error = error }, owner);
+        }
+
         return (holder ?? Create(queue, spec, unique, owner), holder is null, replaced);
     }
 
@@ -275,6 +277,7 @@ public sealed partial class JobModel
         job.DiesAtIfReleased = job.HasBegun ? null : job.DiesAt;
         job.DiesAt = null;
         job.AllowsLateAck = false;
+        job.Mailbox.Awaited = null;
         job.StartedThisRun = true;
         job.Attempt++;
         job.HasKeptSlotForWait = job.HasYieldedSlot = false;
@@ -389,12 +392,13 @@ public sealed partial class JobModel
     {
         if (holder.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked))
             return false;
-        if (spec.IsExternal && !holder.IsExternal)
+        if ((spec.IsExternal && !holder.IsExternal) || ProtectsMessages(holder, spec))
             return false;
         if (ModelReplacements.AddedBy(spec, Resolve(spec.DependsOn), holder) is not { } added)
             return false;
         Coverage.AddLongJob(holder, "replacement");
-        StartOverIfChanged(holder, spec, (string?)holder.Queue.Settings.Complete(spec.Content)["type"], "a replacement");
+        if (holder.DiffersFrom(spec, holder.Queue.TypeOf(spec)))
+            StartOver(holder, MessageChoice.None, "a replacement");
         JobState? end = Depend(holder, added, spec.RunsAfterFailure);
         long runAt = RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs"));
         runAt = holder.Debounce(runAt, spec.MaxDelayMs, Now);
@@ -456,6 +460,23 @@ public sealed partial class JobModel
         }
 
         return conflicts;
+    }
+
+    private List<string> ReplacementConflicts(string name, IReadOnlyList<PlainJob> specs)
+    {
+        var rows = new SortedDictionary<int, string>();
+        List<ModelFollowUp?> list = [.. specs.Select(spec => new ModelFollowUp(name, spec))];
+        foreach ((int position, ModelJob? holder) in Replacements(freed: null).Conflicts(list, held: []))
+            rows.Add(position, $"{position} {ResultCode.UniqueConflict} {holder?.Sequence}");
+        foreach ((int position, PlainJob spec) in specs.Index().Where(one => one.Item.OnConflict == ConflictChoice.Replace))
+        {
+            if (Queue(name) is not { } queue || !Gates.ProtectsMessagesFromReplacement || !Jobs.Any(job => job.Mailbox.IsInUse))
+                break;
+            if (Holder(queue, spec.Key!) is { WaitsToRun: true } holder && ProtectsMessages(holder, spec))
+                rows.TryAdd(position, $"{position} {ResultCode.HasMessages} {holder.Sequence}");
+        }
+
+        return [.. rows.Values];
     }
 
     private ModelJob? Holder(ModelQueue queue, string key)

@@ -69,7 +69,7 @@ public sealed partial class JobModel
             return;
         }
 
-        if (job.Dependencies.Count > 0 || job.HasDependents)
+        if (job.Dependencies.Count > 0 || job.HasDependents || job.Mailbox.IsInUse)
         {
             Coverage.Add("jobs of a flow that stayed out of the dead letter queue");
             return;

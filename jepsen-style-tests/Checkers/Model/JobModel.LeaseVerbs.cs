@@ -19,6 +19,9 @@ public sealed partial class JobModel
             EndAttempt(job, "ack", AttemptOutcome.Succeeded, null);
             job.Version--;
             job.Result = item.Text;
+            List<ModelMailbox.Message> unread = job.Mailbox.Unread(job.ResumeState);
+            if (unread.Count > 0 && Gates.WarnsOfUnreadMessages)
+                AppendLog(job, item with { Logs = [ModelMailbox.WarningOf(unread)] }, endsLease: true);
             ClearResumeState(job, "an ack");
             job.Queue.Succeeded++;
             Finish(job, JobState.Succeeded, JobReason.None);
@@ -48,6 +51,13 @@ public sealed partial class JobModel
             ClearResumeState(job, "a reschedule");
             bool hasWaited = job.Waits.Count > 0;
             DropWaits(job, "a reschedule");
+            job.Mailbox.DropRead(item.FirstUnread ?? []);
+            if (item.PayloadKind is { } kind && (!job.CancelRequested || item.FirstUnread is not null))
+            {
+                (job.Payload, job.PayloadKind, job.ContentType) = (item.Payload, kind, item.ContentType);
+                job.Revision += hasWaited ? 1 : 0;
+            }
+
             if (job.CancelRequested)
             {
                 job.Version--;
@@ -64,14 +74,6 @@ public sealed partial class JobModel
             LeaveGroup(job);
             job.Priority = item.Priority ?? job.Priority;
             job.Given = job.Given with { Priority = item.Priority ?? job.Given.Priority };
-            if (item.PayloadKind is { } kind)
-            {
-                job.Payload = item.Payload;
-                job.PayloadKind = kind;
-                job.ContentType = item.ContentType;
-                job.Revision += hasWaited ? 1 : 0;
-            }
-
             WaitUntil(job, Math.Max(RunAt(item.DelayMs, item.RunAtMs, null), _postponedUntil), retry: false);
             job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
         });
@@ -191,7 +193,9 @@ public sealed partial class JobModel
     /// <param name="failure">The state in which the job must end because a job that it waits for has already failed.</param>
     private void ReturnToQueue(ModelJob job, string by, ModelItem item, JobState? failure = null)
     {
-        long delayMs = item.DelayMs ?? 0;
+        bool hasArrived =
+            item is { AwaitMessage: { } awaited, DependsOn.Count: 0 } && Gates.HasMessages && !job.Mailbox.TryAwait(awaited);
+        long delayMs = hasArrived ? 0 : item.DelayMs ?? 0;
         long runAt = delayMs > 0 ? Math.Max(Now + delayMs, _postponedUntil) : job.RunAt;
         bool started = item.Started || item.DependsOn.Count > 0;
         EndAttempt(

@@ -119,7 +119,8 @@ public sealed partial class JobModel
         long? ifVersion,
         (Int128 Key, Int128 Body)? key = null,
         bool force = false,
-        string? resumeState = null
+        string? resumeState = null,
+        MessageChoice messages = default
     )
     {
         Last = new ModelEffect();
@@ -132,6 +133,8 @@ public sealed partial class JobModel
             return Head(ResultCode.JobNotFound);
         if (ifVersion is { } version && version != job.Version)
             return Head(ResultCode.VersionMismatch);
+        if (job.State != JobState.Succeeded && DeletesMessages(job, messages))
+            return Head(ResultCode.HasMessages);
         if (job.State == JobState.Blocked && resumeState is null)
         {
             Last.IsRetryOfBlockedJob = true;
@@ -149,7 +152,7 @@ public sealed partial class JobModel
         if (resumeState is not null && ExceededQuota([job.Queue.Name]) is var (exceeded, _))
             return Head(exceeded);
         string label = $"manual retry of {job.State}";
-        ResultCode code = MakeReadyAgain(job, force);
+        ResultCode code = MakeReadyAgain(job, force, messages);
         Coverage.Add(code == ResultCode.Ok ? label : $"{label}, rejected");
         if (code == ResultCode.Ok && resumeState is not null)
         {
@@ -260,12 +263,14 @@ public sealed partial class JobModel
     /// Makes a finished job ready again with its attempt count reset. Fails if the job has moved or another job holds the unique
     /// key that it needs.
     /// </summary>
-    private ResultCode MakeReadyAgain(ModelJob job, bool force = false)
+    private ResultCode MakeReadyAgain(ModelJob job, bool force = false, MessageChoice messages = default)
     {
         if (job.MovedTo is not null || job.HasMoved || job.IsInTransit)
             return ResultCode.WrongState;
         if (job.Unmet.ContainsValue(DependencyStatus.Lost) && !(force && job.ToleratesFailure))
             return ResultCode.WrongState;
+        if (job.State == JobState.Succeeded && LacksChoice(job, messages))
+            return ResultCode.HasMessages;
         bool heldUntilFirstLease = job.Spec.Key is not null && job.Spec.Until == UniqueUntil.Leased;
         bool takesKey = job.Key is not null && job.WindowEnd is null && (!heldUntilFirstLease || job.Fence == 0);
         if (takesKey && Holder(job.Queue, job.Key!) is not null)
@@ -278,7 +283,11 @@ public sealed partial class JobModel
         InvalidateExpiredToken(job);
         (job.Attempt, job.Failures, job.FailureResets) = (0, 0, 0);
         if (job.State == JobState.Succeeded)
+        {
             job.Runs++;
+            ApplyChoice(job, messages);
+        }
+
         job.Version++;
         long runAt = job.EndedByDependency ? Math.Max(job.RunAt, Now) : Now;
         job.Reason = JobReason.None;

@@ -392,6 +392,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         RemoveFromLists(job);
         LeaveGroup(job);
+        job.Mailbox.Awaited = null;
         job.AwaitsDependencies = false;
         DependencyFinished(job, state, reason);
         job.DependentsAtEnd = job.Dependents;
@@ -483,6 +484,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         job.PayloadKind = PayloadKind.None;
         job.StartedAt = job.FinishedAt = null;
         job.Attempts.Clear();
+        job.Mailbox.Clear();
         job.Failures = 0;
     }
 

@@ -70,6 +70,7 @@ internal static class ByteRecount
             JobRecord job = state.Jobs.Load(slot);
             (BlobRef log, BlobRef resumeState) = state.Jobs.Run.BlobsOf(job.Run);
             long bytes = 128 + job.Payload.Length + job.Rare.Length + job.Run.Length + log.Length + resumeState.Length;
+            bytes += state.Mailboxes.BytesOf(job);
             var dependencies = new StoredDependencies(state.Jobs.Rare(job).DependsOn);
             for (int i = 0; i < dependencies.Count && !job.Has(JobFlags.Ghost); i++)
             {

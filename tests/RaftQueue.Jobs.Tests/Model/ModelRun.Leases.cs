@@ -125,11 +125,16 @@ public sealed partial class ModelRun
     private void CallOnSome(CommandType type, Choices choices, (int, int)? key, ModelItem arguments) =>
         Call(type, Items(Pick(choices), token => arguments with { Token = token }), key);
 
-    /// <summary>Adds an extend, nack or release.</summary>
+    /// <summary>Adds a call on leases.</summary>
     private void Call(CommandType type, List<ModelItem> items, (int, int)? key = null) =>
-        Add(type, ItemBodies.Of(type, items, key), () => type == CommandType.Extend ? _model.Extend(items, key)
-            : type == CommandType.Nack ? _model.Nack(items, key)
-            : _model.Release(items, key));
+        Add(type, ItemBodies.Of(type, items, key), () => type switch
+            {
+                CommandType.Extend => _model.Extend(items, key),
+                CommandType.Ack => _model.Ack(items, key),
+                CommandType.Nack => _model.Nack(items, key),
+                CommandType.Reschedule => _model.Reschedule(items, key),
+                _ => _model.Release(items, key),
+            });
 
     private void Reschedule(Choices choices)
     {

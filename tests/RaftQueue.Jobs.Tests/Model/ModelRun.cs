@@ -15,7 +15,7 @@ namespace RaftQueue.Jobs.Tests.Model;
 public sealed partial class ModelRun : IDisposable
 {
     /// <summary>The highest <see cref="RawStep.Verb"/> that selects an action of its own.</summary>
-    public const int MaxVerb = 34;
+    public const int MaxVerb = 35;
 
     private static readonly string[] QueueNames = ["a", "b", "c", "d"];
 
@@ -164,6 +164,7 @@ public sealed partial class ModelRun : IDisposable
             32 => Wait,
             33 => Complete,
             34 => Steer,
+            35 => UseMessages,
             _ => choices =>
                 Add(CommandType.Tick, Bodies.Tick(1 + choices.Below(400)), () => ResultText.Head(ResultCode.Ok, false, _index)),
         };
@@ -310,13 +311,13 @@ public sealed partial class ModelRun : IDisposable
         Change(id, fields, choices);
     }
 
-    private void Change(JobId id, ChangedFields fields, Choices choices)
+    private void Change(JobId id, ChangedFields fields, Choices choices, MessageChoice messages = default)
     {
         PlainJob job = Job(choices);
         long? version = choices.OneIn(6) ? 1 + choices.Below(4) : null;
         (int, int)? key = Key(choices, 21);
-        Add(CommandType.Change, Bodies.Change(id, fields, job, version, key), () =>
-            _model.Change(id.Sequence, version, fields, job, key)
+        Add(CommandType.Change, Bodies.Change(id, fields, job, version, key, messages), () =>
+            _model.Change(id.Sequence, version, fields, job, key, messages)
         );
     }
 

@@ -8,7 +8,7 @@ namespace RaftQueue.Jobs.Tests.Support;
 /// <summary>Encodes the commands of long jobs from the reference model's inputs.</summary>
 public static class ItemBodies
 {
-    /// <summary>Encodes an extend, ack, nack or release.</summary>
+    /// <summary>Encodes an extend, ack, nack, release or reschedule.</summary>
     public static byte[] Of(CommandType type, IReadOnlyList<ModelItem> items, (int Key, int Body)? idempotency = null) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
@@ -19,11 +19,9 @@ public static class ItemBodies
                     if (type == CommandType.Extend)
                         Extend(item).Write(writer);
                     else if (type == CommandType.Ack)
-                        new AckItem
-                        {
-                            Lease = LeaseReference.Of(item.Token),
-                            FollowUps = ModelFollowUp.Encode(item.FollowUps),
-                        }.Write(writer);
+                        Ack(item).Write(writer);
+                    else if (type == CommandType.Reschedule)
+                        Reschedule(item).Write(writer);
                     else if (type == CommandType.Nack)
                         Nack(item).Write(writer);
                     else
@@ -78,6 +76,30 @@ public static class ItemBodies
             Resume = ModelResume.Encode(item.Resume),
         };
 
+    private static AckItem Ack(ModelItem item) =>
+        new()
+        {
+            Lease = LeaseReference.Of(item.Token),
+            Result = Utf8(item.Text),
+            FollowUps = ModelFollowUp.Encode(item.FollowUps),
+            Logs = ModelLog.Encode(item.Logs),
+        };
+
+    private static RescheduleItem Reschedule(ModelItem item) =>
+        new()
+        {
+            Lease = LeaseReference.Of(item.Token),
+            DelayMs = item.DelayMs,
+            RunAtMs = item.RunAtMs,
+            PayloadKind = item.PayloadKind,
+            Payload = Utf8(item.Payload),
+            ContentType = Utf8(item.ContentType),
+            Priority = item.Priority,
+            FollowUps = ModelFollowUp.Encode(item.FollowUps),
+            Logs = ModelLog.Encode(item.Logs),
+            FirstUnread = item.FirstUnread?.Select(first => first.Encoded()).ToList(),
+        };
+
     private static NackItem Nack(ModelItem item) =>
         new()
         {
@@ -99,6 +121,7 @@ public static class ItemBodies
             DelayMs = item.DelayMs,
             Reason = Utf8(item.Text),
             Started = item.Started,
+            AwaitMessage = item.AwaitMessage?.Encoded(),
             Resume = ModelResume.Encode(item.Resume),
             FollowUps = ModelFollowUp.Encode(item.FollowUps),
             DependsOn = PlainJob.EncodeDependencies(item.DependsOn, item.RunsAfterFailure),

@@ -102,6 +102,21 @@ public sealed class Replica : IDisposable
         return Store.TryWriteLog(id, buffer) ? ModelLog.Decode(buffer.WrittenSpan) : null;
     }
 
+    /// <summary>Returns the job's messages without their keys, which no read shows.</summary>
+    public List<ModelMailbox.Message> Messages(JobId id)
+    {
+        using var buffer = new PooledBuffer();
+        Assert.True(Store.TryWriteMessages(id, new MessagePosition([], 0), buffer));
+        List<ModelMailbox.Message> messages = [];
+        for (var reader = new MessagePackReader(buffer.WrittenSpan); !reader.IsAtEnd; )
+        {
+            Assert.True(MessageView.TryRead(ref reader, out MessageView view));
+            messages.Add(new(new(ViewText.Text(view.Name)!, view.Index), view.SentAtMs, ViewText.Text(view.Payload)));
+        }
+
+        return messages;
+    }
+
     /// <summary>Returns the queue as text, or null if it does not exist.</summary>
     public string? Queue(string name)
     {

@@ -13,6 +13,7 @@ internal sealed class ModelReplacements(
 )
 {
     public const string Error = "unique_conflict: this job cannot replace the job that holds its key";
+    public const string MessagesError = "unique_conflict: the job that holds this job's key has messages";
 
     private readonly List<Holder?> _earlier = [];
 

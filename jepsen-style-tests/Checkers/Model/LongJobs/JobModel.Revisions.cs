@@ -5,16 +5,12 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>A job that gets a different payload starts over, and does not reuse the events of the earlier one.</summary>
 public sealed partial class JobModel
 {
-    private void StartOverIfChanged(ModelJob job, PlainJob given, string? type, string by)
+    private void StartOver(ModelJob job, MessageChoice messages, string by)
     {
-        if ((job.Payload, job.PayloadKind, job.Spec.Type) == (given.Payload, given.PayloadKind, type))
-        {
-            Coverage.AddLongJob(job, "identical payload");
-            return;
-        }
-
         if (job is { AwaitsDependencies: true, Waits.Count: > 0 })
             Unblock(job);
+        EndMessageWait(job);
+        ApplyChoice(job, messages);
         DropWaits(job, by);
         ClearResumeState(job, by);
         if (!job.State.IsFinished())

@@ -60,4 +60,10 @@ public sealed record ModelItem(LeaseToken Token)
 
     /// <summary>For releases: whether the job also continues if a job in <see cref="DependsOn"/> fails.</summary>
     public bool RunsAfterFailure { get; init; }
+
+    /// <summary>For releases without dependencies: the message that ends the delay.</summary>
+    public ModelMailbox.Position? AwaitMessage { get; init; }
+
+    /// <summary>For reschedules: the positions before which messages are dropped, or null to keep all.</summary>
+    public IReadOnlyList<ModelMailbox.Position>? FirstUnread { get; init; }
 }

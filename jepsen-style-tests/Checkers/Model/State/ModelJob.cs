@@ -183,6 +183,8 @@ public sealed class ModelJob
 
     public ModelLeaseWrites Writes { get; set; } = new();
 
+    public ModelMailbox Mailbox { get; } = new();
+
     /// <summary>
     /// The dependencies that keep the job from running, each with the status of which the job was last notified.
     /// </summary>
@@ -465,6 +467,7 @@ public sealed class ModelJob
             IsExternal = IsExternal,
             CompletedBy = CompletedBy,
             ExpiresAt = AwaitsEvent ? DiesAt : null,
+            AwaitedMessage = WaitsToRun ? Mailbox.Awaited : null,
             Limits = string.Join(' ', Limits),
             HeldBackBy = HeldBackBy,
             Dependencies = withPayload
@@ -519,6 +522,9 @@ public sealed class ModelJob
         long since = Attempts.FindLast(attempt => attempt.Outcome != AttemptOutcome.Released)?.EndedAt ?? CreatedAt;
         return maxDelayMs is { } max ? Math.Clamp(since + max, now, runAt) : runAt;
     }
+
+    internal bool DiffersFrom(PlainJob other, string? type) =>
+        (Payload, PayloadKind, Spec.Type) != (other.Payload, other.PayloadKind, type);
 
     /// <summary>Returns what the job's dependents learn if it fails for this reason.</summary>
     internal (JobReason Reason, string? Error) FailureFor(JobReason reason) =>

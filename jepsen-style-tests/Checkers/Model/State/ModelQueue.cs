@@ -118,6 +118,9 @@ public sealed class ModelQueue
 
     public SortedSet<(long RunAt, ulong Sequence)> Waiting(bool retrying) => retrying ? Retries : Scheduled;
 
+    /// <summary>Returns the type that a new job gets in this queue.</summary>
+    public string? TypeOf(PlainJob job) => job.Type ?? Settings.DefaultText("type");
+
     /// <summary>Returns whether any job is due but not yet ready.</summary>
     public bool HasDue(long now) => IsDue(Scheduled, now) || IsDue(Retries, now);
 

@@ -91,8 +91,10 @@ internal static class CommandText
             case CommandType.Bulk or CommandType.StopMove:
                 return OnBulkChange(model, type, frame.Body);
             case CommandType.Change:
-                Require.Readable(ChangeCommand.TryRead(frame.Body, out ChangeCommand change));
-                return model.Change(change.Sequence, change.IfVersion, change.Fields, Plain(change.Job), KeyOf(change.Envelope));
+                return Change(model, frame.Body);
+            case CommandType.SendMessage:
+                Require.Readable(SendMessageCommand.TryRead(frame.Body, out SendMessageCommand message));
+                return model.SendMessage(PlainMessage.Of(message), KeyOf(message.Envelope));
             case CommandType.PutQueue:
                 Require.Readable(PutQueueCommand.TryRead(frame.Body, out PutQueueCommand put));
                 return model.PutQueue(Text(put.Queue), put.ReplaceAll, ModelMap.Read(put.Settings), KeyOf(put.Envelope));
@@ -126,7 +128,15 @@ internal static class CommandText
     private static string Retry(JobModel model, ReadOnlySpan<byte> body)
     {
         Require.Readable(CancelOrRetryCommand.TryRead(body, out CancelOrRetryCommand retry));
-        return model.Retry(retry.Sequence, retry.IfVersion, KeyOf(retry.Envelope), retry.Force, ViewText.Text(retry.ResumeState));
+        string? state = ViewText.Text(retry.ResumeState);
+        return model.Retry(retry.Sequence, retry.IfVersion, KeyOf(retry.Envelope), retry.Force, state, retry.Messages);
+    }
+
+    private static string Change(JobModel model, ReadOnlySpan<byte> body)
+    {
+        Require.Readable(ChangeCommand.TryRead(body, out ChangeCommand change));
+        PlainJob job = Plain(change.Job);
+        return model.Change(change.Sequence, change.IfVersion, change.Fields, job, KeyOf(change.Envelope), change.Messages);
     }
 
     private static string Complete(JobModel model, ReadOnlySpan<byte> body)
@@ -514,6 +524,7 @@ internal static class CommandText
                     DelayMs = release.DelayMs,
                     Text = ViewText.Text(release.Reason),
                     Started = release.Started,
+                    AwaitMessage = ModelMailbox.Position.Of(release.AwaitMessage),
                     Resume = ModelResume.Of(release.Resume),
                     FollowUps = Plain(release.FollowUps),
                     DependsOn = PlainJob.DecodeDependencies(release.DependsOn),
@@ -531,6 +542,7 @@ internal static class CommandText
                         : ViewText.PayloadText(reschedule.PayloadKind.Value, reschedule.Payload),
                     ContentType = ViewText.Text(reschedule.ContentType),
                     Priority = reschedule.Priority,
+                    FirstUnread = reschedule.FirstUnread?.Select(first => ModelMailbox.Position.Of(first)!).ToList(),
                     FollowUps = Plain(reschedule.FollowUps),
                     Logs = ModelLog.DecodeLines(reschedule.Logs),
                 };

@@ -31,7 +31,7 @@ public static class ResultText
             return head;
 
         if (type is CommandType.SendMessage or CommandType.CancelTree or CommandType.CancelEvents)
-            return $"{head} {OfMessageOrTree(type, ref body)}";
+            return $"{head}\n  {OfMessageOrTree(type, ref body)}";
         if (
             type is CommandType.Cancel or CommandType.Retry or CommandType.Change or CommandType.Complete
             || type is CommandType.Purge or CommandType.Redrive or CommandType.Bulk
@@ -88,6 +88,9 @@ public static class ResultText
 
     public static string Enqueued(ulong sequence, JobState state, bool created, bool? replaced) =>
         $"{sequence} {state} {(created ? "created" : "duplicate")} replaced:{replaced}";
+
+    public static string Sent(ulong sequence, int index, bool isDuplicate) =>
+        $"message {index} of {sequence}{(isDuplicate ? " duplicate" : "")}";
 
     public static string Limit(bool isNew, string name, Limit limit, long running) => $"{isNew} {name} {limit} running {running}";
 
@@ -220,6 +223,6 @@ public static class ResultText
         if (type == CommandType.CancelEvents && body.TryReadBinary(out ReadOnlySpan<byte> counts))
             return Convert.ToHexString(counts);
         Require.Readable(SentMessageRow.TryRead(ref body, out SentMessageRow row));
-        return row.ToString();
+        return Sent(row.Sequence, row.Index, row.IsDuplicate);
     }
 }

@@ -72,6 +72,7 @@ public static class ViewText
             IsExternal = view.IsExternal,
             CompletedBy = Text(view.CompletedBy),
             ExpiresAt = view.ExpiresAtMs,
+            AwaitedMessage = ModelMailbox.Position.Of(view.AwaitMessage),
             Limits = string.Join(' ', Names(view.Limits)),
             HeldBackBy = Text(view.HeldBackBy),
             Dependencies = string.Join("; ", dependencies),

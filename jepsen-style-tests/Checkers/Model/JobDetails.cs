@@ -53,6 +53,13 @@ public sealed record JobDetails
     /// <summary>The time at which an external job stops waiting for its event.</summary>
     public long? ExpiresAt { get; init; }
 
+    /// <summary>The sequence number of the earlier version for which the job waits.</summary>
+    public ulong? Predecessor { get; init; }
+
+    public bool HoldsGroup { get; init; }
+
+    public int UnreadMessages { get; init; }
+
     public ModelMailbox.Position? AwaitedMessage { get; init; }
 
     public string Limits { get; init; } = "";

@@ -17,6 +17,11 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
+        filter = filter with
+        {
+            HoldsGroup = filter.HoldsGroup && Gates.HoldsGroupsAtDeadJobs,
+            HasUnreadMessages = filter.HasUnreadMessages && Gates.KeepsUnreadMessages,
+        };
         ModelQueue? queue = filter.Queue is null ? null : Queue(filter.Queue);
         if (filter.Queue is not null && queue is null)
             return Head(ResultCode.QueueNotFound);
@@ -79,7 +84,7 @@ public sealed partial class JobModel
     /// Applies the purges and bulk cancels that have selected the job but not processed it yet, because they must take effect
     /// before anything else happens to the job. Returns false if the job no longer exists.
     /// </summary>
-    private bool SettleClaims(ModelJob job)
+    internal bool SettleClaims(ModelJob job)
     {
         if (job.Queue.IsDeleted && !job.IsRemoved)
             Delete(job);
@@ -144,6 +149,16 @@ public sealed partial class JobModel
             if (!job.EndedByDependency)
                 return false;
             (job.Reason, job.Version) = (JobReason.None, job.Version + 1);
+            return true;
+        }
+
+        if (job.HoldsGroup)
+        {
+            InvalidateExpiredToken(job);
+            job.Reason = JobReason.None;
+            RetainAs(job, JobState.Cancelled, Retention.TimeAfterAttention(job), movedTo: null);
+            _finishedIn = job.Queue;
+            Coverage.Add("held groups that a cancel released");
             return true;
         }
 

@@ -36,6 +36,10 @@ public sealed partial class JobModel
         if (ExceededQuota([job.Queue.Name]) is var (exceeded, _))
             return Head(exceeded);
         bool startsOver = fields.HasFlag(ChangedFields.Payload) && job.DiffersFrom(given, job.Spec.Type);
+        if (startsOver && Gates.ProtectsResumeStates)
+            startsOver = job.PayloadKind != given.PayloadKind || ModelKey.Canonical(job.PayloadKind, job.Payload) != ModelKey.Canonical(given.PayloadKind, given.Payload);
+        if (startsOver && Gates.ProtectsResumeStates && job.ResumeState is not null && !fields.HasFlag(ChangedFields.ResumeState))
+            return Head(ResultCode.HasResumeState);
         if (startsOver ? LacksChoice(job, messages) : DeletesMessages(job, messages) && job.State != JobState.Succeeded)
             return Head(ResultCode.HasMessages);
 
@@ -50,6 +54,7 @@ public sealed partial class JobModel
             StartOver(job, messages, "a new payload");
         else if (DeletesMessages(job, messages))
             job.Mailbox.Clear();
+        Retention.ForgetUnread(job);
         if (fields.HasFlag(ChangedFields.ResumeState))
             ChangeResumeState(job);
         if (fields.HasFlag(ChangedFields.Payload))
@@ -94,6 +99,7 @@ public sealed partial class JobModel
     private void ChangeTime(ModelJob job, long runAt)
     {
         job.Retrying = false;
+        job.KeepsPlace &= runAt <= Now;
         WaitUntil(job, runAt, retry: false);
         // If a worker releases an expired lease of this job later, the job's due time is restored from this field, so it must
         // hold the new time too.

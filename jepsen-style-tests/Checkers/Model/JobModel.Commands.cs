@@ -5,14 +5,18 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>The reference model's commands that need no lease token: enqueue, lease, cancel and queue settings.</summary>
 public sealed partial class JobModel
 {
-    public string Enqueue(string name, bool single, IReadOnlyList<PlainJob> specs, (Int128 Key, Int128 Body)? key)
+    public string Enqueue(string name, bool single, IReadOnlyList<PlainJob> specs, (Int128 Key, Int128 Body)? key, bool requiresQueue = false)
     {
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string response))
             return response;
         if (specs.Any(HasForbiddenDependency))
             return Forbidden();
+        requiresQueue &= Gates.HasPermanentQueues;
+        if (requiresQueue && Queue(name) is null)
+            return Head(ResultCode.QueueNotFound);
         (ResultCode code, string rows) = EnqueueAll(name, single, specs);
+        Queue(name)?.IsPermanent |= requiresQueue && code == ResultCode.Ok;
         return code == ResultCode.Ok ? Accept(key, rows) : Head(code) + rows;
     }
 
@@ -58,10 +62,17 @@ public sealed partial class JobModel
 
     private (ModelJob Job, bool Created, bool? Replaced) EnqueueOne(ModelQueue queue, PlainJob spec, ulong owner)
     {
-        string? unique = KeyOf(queue, spec);
+        ModelKey? unique = KeyOf(queue, spec);
         ModelJob? holder = unique is null || spec.StoredAs is not null ? null : Holder(queue, unique);
         if (holder is not null && TrySupersede(holder, spec))
             holder = null;
+        if (holder is not null && Lines.Succeeds(spec, holder))
+        {
+            holder.HoldsKey = false;
+            holder = null;
+            Coverage.Add("successors of a leased holder");
+        }
+
         bool? replaced =
             holder is not null && spec.OnConflict == ConflictChoice.Replace ? !spec.IsDead && Replace(holder, spec, owner) : null;
         if (replaced == false && holder!.WaitsToRun)
@@ -70,7 +81,9 @@ public sealed partial class JobModel
             return EnqueueOne(queue, spec.StoreAs(JobState.Dead) with { Error = error }, owner);
         }
 
-        return (holder ?? Create(queue, spec, unique, owner), holder is null, replaced);
+        ModelJob job = holder ?? Create(queue, spec, unique?.Text, owner);
+        Enqueued?.Invoke(spec, job, holder is null || replaced == true);
+        return (job, holder is null, replaced);
     }
 
     public string Lease(
@@ -218,7 +231,7 @@ public sealed partial class JobModel
             return Head(ResultCode.JobNotFound);
         if (ifVersion is { } version && version != job.Version)
             return Head(ResultCode.VersionMismatch);
-        if (job.State is JobState.Succeeded or JobState.Dead)
+        if (job is { State: JobState.Succeeded or JobState.Dead, HoldsGroup: false })
             return Head(ResultCode.WrongState);
         if (force && job.State == JobState.Leased)
             ForceCancel(job);
@@ -238,6 +251,8 @@ public sealed partial class JobModel
         bool created = Queue(name) is null;
         if (created && _queues.Count >= Settings.MaxQueues)
             return Head(ResultCode.TooManyQueues);
+        if (patch["onDead"] is not null && !Gates.HoldsGroupsAtDeadJobs)
+            return Head(ResultCode.InvalidCommand);
         if (AddsForbiddenLimit(Queue(name), patch))
             return Forbidden();
         string? target = patch["deadLetterQueue"] as string;
@@ -259,6 +274,7 @@ public sealed partial class JobModel
         ChangeRate(queue);
         ScheduleAdmission(queue, previousConcurrency);
         TrimLater(queue);
+        Configured?.Invoke(queue);
         return Accept(key, Rows([$"{created} {TextOf(queue)}"]));
     }
 
@@ -292,8 +308,8 @@ public sealed partial class JobModel
             Now + (leaseMs ?? job.Queue.Settings.Default("leaseMs") ?? Settings.DefaultLeaseMs),
             job.LatestEnd
         );
-        if (job.Spec.Until == UniqueUntil.Leased && job.Spec.Key is not null)
-            ReleaseKey(job);
+        job.HoldsKey &= !job.HoldsKeyUntilLeased;
+        job.KeepsPlace = false;
         if (job.Attempts.Count == JobLimits.RetainedAttempts && !IsMergeable(job.Attempts[^1]))
             DisplaceAttempt(job);
         job.Attempts.Add(
@@ -354,11 +370,12 @@ public sealed partial class JobModel
             CancelRequested = spec.StoredAs == JobState.Cancelled,
             Owner = owner,
             FiredBy = _firing,
-            ScheduledFor = _firing is null ? null : _firedFor,
+            ScheduledFor = _firing is not null ? _firedFor : spec.Schedule is null ? null : spec.ScheduledForMs,
+            HoldsKey = unique is not null && !empty && spec.StoredAs is null,
+            IsReplacement = Lines.IsVersion(spec),
         };
         _jobs.Add(job.Sequence, job);
-        if (unique is not null && !empty && spec.StoredAs is null)
-            TakeKey(job);
+        queue.UpdateKeyed(job);
         queue.Enqueued++;
         JobState? end = spec.IsDead ? JobState.Dead : Depend(job, Resolve(spec.DependsOn), spec.RunsAfterFailure);
         job.RunAt = job.Debounce(RunAt(spec.DelayMs, spec.RunAtMs, settings.Default("delayMs")), spec.MaxDelayMs, Now);
@@ -402,11 +419,13 @@ public sealed partial class JobModel
         JobState? end = Depend(holder, added, spec.RunsAfterFailure);
         long runAt = RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs"));
         runAt = holder.Debounce(runAt, spec.MaxDelayMs, Now);
-        bool isNewlyBlocked = added.Count > 0 && holder.AwaitsDependencies;
+        holder.IsReplacement |= Lines.IsVersion(spec) && holder.WindowEnd is null;
+        holder.KeepsPlace &= runAt <= Now;
+        bool isNewlyBlocked = (added.Count > 0 && holder.AwaitsDependencies) || ModelLines.PredecessorOf(holder) is not null;
         bool keepsPosition = runAt <= Now && !isNewlyBlocked && (holder.HasGroupSlot || holder.GroupWaitPosition != 0);
         int priority = (int)(spec.Priority ?? holder.Queue.Settings.Default("priority") ?? 0);
         bool staysReady =
-            runAt <= Now && holder is { State: JobState.Ready, AwaitsDependencies: false } && holder.Priority == priority;
+            runAt <= Now && holder.State == JobState.Ready && !isNewlyBlocked && holder.Priority == priority;
         if (!staysReady && (!keepsPosition || holder.HasGroupSlot))
             RemoveFromLists(holder);
         if (holder.Attempt == 0 && !keepsPosition && holder.Waits.Count == 0)
@@ -453,8 +472,8 @@ public sealed partial class JobModel
         {
             if (specs[i].Key is not { } key || specs[i].OnConflict != ConflictChoice.Reject)
                 continue;
-            ModelJob? holder = queue is null ? null : Holder(queue, key);
-            if (holder is null && !specs.Take(i).Any(earlier => KeyOf(queue, earlier) == key))
+            ModelJob? holder = queue is null ? null : Holder(queue, new(key));
+            if (holder is null && !specs.Take(i).Any(earlier => KeyOf(queue, earlier)?.Text == key))
                 continue;
             conflicts.Add($"{i} {ResultCode.UniqueConflict} {holder?.Sequence}");
         }
@@ -472,26 +491,34 @@ public sealed partial class JobModel
         {
             if (Queue(name) is not { } queue || !Gates.ProtectsMessagesFromReplacement || !Jobs.Any(job => job.Mailbox.IsInUse))
                 break;
-            if (Holder(queue, spec.Key!) is { WaitsToRun: true } holder && ProtectsMessages(holder, spec))
+            if (Holder(queue, new(spec.Key!)) is { WaitsToRun: true } holder && ProtectsMessages(holder, spec))
                 rows.TryAdd(position, $"{position} {ResultCode.HasMessages} {holder.Sequence}");
         }
 
         return [.. rows.Values];
     }
 
-    private ModelJob? Holder(ModelQueue queue, string key)
+    /// <summary>Returns the oldest job that holds a key and is still current, or null if there is none.</summary>
+    internal ModelJob? Holder(ModelQueue queue, ModelKey key)
     {
-        ModelJob? holder = _holders.GetValueOrDefault((queue, key));
-        if (holder is not null)
+        while (Oldest() is { } holder)
+        {
             SettleClaims(holder);
-        holder = _holders.GetValueOrDefault((queue, key));
-        if (holder is null || !HasTimerBacklog)
-            return holder;
-        Backlog.Keys++;
-        Settle(holder);
-        if (holder.HoldsKey && holder.WindowEnd <= Now)
-            FireTimer(holder, WindowEnds);
-        return _holders.GetValueOrDefault((queue, key));
+            if (holder.HoldsKey && HasTimerBacklog)
+            {
+                Backlog.Keys++;
+                Settle(holder);
+                if (holder.HoldsKey && holder.WindowEnd <= Now)
+                    FireTimer(holder, WindowEnds);
+            }
+
+            if (holder == Oldest())
+                return holder;
+        }
+
+        return null;
+
+        ModelJob? Oldest() => queue.JobsWith(key.Text).FirstOrDefault(job => job.HoldsKey && key.Meets(job.Key, job.Spec.Type));
     }
 
     private ModelQueue AddQueue(string name)

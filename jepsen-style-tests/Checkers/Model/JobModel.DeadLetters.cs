@@ -55,7 +55,7 @@ public sealed partial class JobModel
     /// Moves a job that died to its dead letter queue. The job is not moved if it has dependencies or dependents, if that queue
     /// is full, or if the job has died in that queue before.
     /// </summary>
-    private void MoveDead(ModelJob job)
+    internal void MoveDead(ModelJob job)
     {
         if (
             job.Queue.Settings.DeadLetterQueue is not { } name
@@ -63,6 +63,12 @@ public sealed partial class JobModel
             || job.DiedIn.Contains(ModelDeadLetter.HashOf(name))
         )
             return;
+        if (job.HoldsGroup || (job.ResumeState is not null && Gates.KeepsResumableJobsInQueue))
+        {
+            Coverage.Add($"jobs {(job.HoldsGroup ? "that held a group" : "with a resume state")} that stayed out of the dead letter queue");
+            return;
+        }
+
         if (job.IsExternal)
         {
             Coverage.Add("external jobs that stayed out of the dead letter queue");
@@ -78,14 +84,14 @@ public sealed partial class JobModel
         job.TargetQueue = name;
         if (!IsOwn(name))
         {
-            Send(to: default, dead: (job, ModelDeadLetter.Of(job)));
+            Send(to: default, dead: (job, ModelDeadLetter.Of(job, Gates)));
             RetainAs(job, JobState.Dead, ModelJob.RetainUntilMoved, null);
             return;
         }
 
-        string? reference = Deliver(ModelDeadLetter.Of(job));
+        string? reference = Deliver(ModelDeadLetter.Of(job, Gates));
         if (reference is not null)
-            RetainAs(job, JobState.Cancelled, job.RemoveAt, reference);
+            RetainAs(job, JobState.Cancelled, Retention.TimeAfterAttention(job), reference);
         Coverage.Add(reference is not null ? "dead letters" : "dead letters rejected");
     }
 
@@ -124,14 +130,15 @@ public sealed partial class JobModel
 
     private static JobState StateOf(string? movedTo) => movedTo is null ? JobState.Dead : JobState.Cancelled;
 
-    private void RetainAs(ModelJob job, JobState state, long forgetAt, string? movedTo)
+    internal void RetainAs(ModelJob job, JobState state, long forgetAt, string? movedTo)
     {
         RemoveFromLists(job);
         job.State = state;
         job.MovedTo = movedTo;
         job.RemoveAt = forgetAt;
         job.Version++;
-        AddToFinished(job);
+        job.Queue.AddToFinished(job);
+        LeaveGroup(job);
         OnJobChanged(job);
     }
 }

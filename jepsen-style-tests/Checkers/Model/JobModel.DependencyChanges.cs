@@ -129,7 +129,7 @@ public sealed partial class JobModel
         if (!job.AwaitsDependencies && hasNotStarted && dependency.Status == DependencyStatus.Pending)
         {
             RemoveFromLists(job);
-            if (!HoldsGroupForWait(job))
+            if (!job.HoldsGroupForWait)
                 LeaveGroup(job);
             job.HasYieldedSlot = !job.HasGroupSlot;
             job.AwaitsDependencies = true;
@@ -153,6 +153,7 @@ public sealed partial class JobModel
                 );
             }
 
+            Retention.Reconsider(job);
             if (
                 job.AsDependency is not { Status: DependencyStatus.Failed } own
                 || own.DependsOnRejection == job.DependsOnRejection
@@ -170,10 +171,11 @@ public sealed partial class JobModel
         else if (job.Unmet.Count == 0)
         {
             Unblock(job);
+            Coverage.Add("jobs unblocked by their dependencies");
         }
     }
 
-    private void Unblock(ModelJob job)
+    internal void Unblock(ModelJob job)
     {
         RemoveFromLists(job);
         job.AwaitsDependencies = false;
@@ -185,7 +187,6 @@ public sealed partial class JobModel
         job.IsReleasedHead = keptGroupSlot;
         Coverage.AddLongJob(job, "unblocking");
         OnJobChanged(job);
-        Coverage.Add("jobs unblocked by their dependencies");
     }
 
     /// <summary>Updates the unmet dependencies of a retried job that tolerates failures, ahead of any notifications.</summary>

@@ -72,7 +72,7 @@ public sealed partial class JobModel
                 return (ResultCode.UniqueConflict, i);
             if (queue is null || job.Key is null || job.OnConflict != ConflictChoice.Reject)
                 continue;
-            if (Holder(queue, job.Key) is { } holder && holder != succeeding)
+            if (Holder(queue, new(job.Key)) is { } holder && holder != succeeding)
                 return (ResultCode.UniqueConflict, i);
         }
 
@@ -86,7 +86,8 @@ public sealed partial class JobModel
         new(
             Shard,
             one => KeyOf(Queue(one.Queue), one.Job),
-            (name, key) => Queue(name) is { } queue && Holder(queue, key) is { } holder && holder != freed ? holder : null
+            (name, key) => Queue(name) is { } queue && Holder(queue, key) is { } holder && holder != freed ? holder : null,
+            Lines
         );
 
     /// <summary>

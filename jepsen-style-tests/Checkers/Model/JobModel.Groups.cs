@@ -20,7 +20,9 @@ public sealed partial class JobModel
     /// </summary>
     public Func<string, long> GroupNumber { get; set; } = static _ => 1;
 
-    private ModelGroups Groups => field ??= new(name => GroupNumber(name), sequence => _jobs[sequence]);
+    internal ModelGroups Groups => field ??= new(name => GroupNumber(name), sequence => _jobs[sequence]);
+
+    private ModelPlaces Places => field ??= new(this);
 
     /// <summary>Returns whether both the job's group and its limits allow it to start.</summary>
     private bool CouldStart(ModelJob job) => Groups.MayStart(job) && Limits.HavePermits(job);
@@ -67,7 +69,7 @@ public sealed partial class JobModel
     /// Stops counting a job against its group's concurrency limit, because the job has finished or will start over later, so that
     /// the next job of the group may start.
     /// </summary>
-    private void LeaveGroup(ModelJob job)
+    internal void LeaveGroup(ModelJob job)
     {
         (job.KeptPosition, job.GroupDepartures) = (0, job.GroupDepartures + 1);
         if (ModelGroups.TryFreeSlot(job))
@@ -80,7 +82,7 @@ public sealed partial class JobModel
     /// </summary>
     private bool AdmitFromGroup(ModelQueue queue, long number)
     {
-        if (Groups.Waiting(queue, number).FirstOrDefault() is not { } next || !ModelGroups.HasFreeSlot(queue, next.Group!))
+        if (Groups.Next(queue, number) is not { } next || !ModelGroups.HasFreeSlot(queue, next.Group!))
             return false;
         RemoveFromLists(next);
         ModelGroups.TakeSlot(next);
@@ -97,10 +99,11 @@ public sealed partial class JobModel
 
     private void ScheduleAdmission(ModelQueue queue, long previousConcurrency)
     {
-        if (queue.Settings.GroupConcurrency <= previousConcurrency)
+        bool releasesGroups = !queue.Settings.HoldsGroupsAtDead && queue.Dead.Any(job => job.HoldsGroup);
+        if (queue.Settings.GroupConcurrency <= previousConcurrency && !releasesGroups)
             return;
         if (queue.AdmittedThroughGroup is null)
-            _timers.Add((Now, GroupConcurrencyRaised, 0, queue.Number));
+            _timers.Add((Now, AdmitsToGroups, 0, queue.Number));
         queue.AdmittedThroughGroup = 0;
     }
 

@@ -16,15 +16,14 @@ public sealed partial class JobModel
     public string Ack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         EndLeases(items, key, "ack", (job, item) =>
         {
-            EndAttempt(job, "ack", AttemptOutcome.Succeeded, null);
-            job.Version--;
-            job.Result = item.Text;
-            List<ModelMailbox.Message> unread = job.Mailbox.Unread(job.ResumeState);
-            if (unread.Count > 0 && Gates.WarnsOfUnreadMessages)
-                AppendLog(job, item with { Logs = [ModelMailbox.WarningOf(unread)] }, endsLease: true);
-            ClearResumeState(job, "an ack");
-            job.Queue.Succeeded++;
-            Finish(job, JobState.Succeeded, JobReason.None);
+            if (!item.UnlessCancelled || !job.CancelRequested || !Gates.HasYieldingAcks)
+            {
+                Succeed(job, "ack", item);
+                return;
+            }
+
+            CancelLeased(job, "ack");
+            Coverage.Add("acks that yielded to a cancellation");
         });
 
     public string Nack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
@@ -47,6 +46,13 @@ public sealed partial class JobModel
     public string Reschedule(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         EndLeases(items, key, "reschedule", (job, item) =>
         {
+            if (!job.CancelRequested && ModelLines.SuccessorOf(job) is not null)
+            {
+                Succeed(job, "reschedule", item);
+                Coverage.Add("reschedules that gave way to a successor");
+                return;
+            }
+
             EndAttempt(job, "reschedule", job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Rescheduled, null);
             ClearResumeState(job, "a reschedule");
             bool hasWaited = job.Waits.Count > 0;
@@ -66,6 +72,7 @@ public sealed partial class JobModel
             }
 
             job.Queue.Succeeded++;
+            Lines.Reschedule(job);
             job.Runs++;
             job.HasBegun = true;
             (job.Attempt, job.Failures, job.FailureResets) = (0, 0, 0);
@@ -333,12 +340,31 @@ public sealed partial class JobModel
         job.AllowsLateAck = false;
     }
 
+    private void Succeed(ModelJob job, string by, ModelItem item)
+    {
+        EndAttempt(job, by, AttemptOutcome.Succeeded, null);
+        job.Version--;
+        job.Result = item.Text;
+        List<ModelMailbox.Message> unread = job.Mailbox.Unread(job.ResumeState);
+        if (unread.Count > 0 && Gates.WarnsOfUnreadMessages)
+            AppendLog(job, item with { Logs = [ModelMailbox.WarningOf(unread)] }, endsLease: true);
+        job.UnreadMessages = Gates.KeepsUnreadMessages ? unread.Count : 0;
+        ClearResumeState(job, "an ack");
+        job.Queue.Succeeded++;
+        Finish(job, JobState.Succeeded, JobReason.None);
+    }
+
+    private void CancelLeased(ModelJob job, string by)
+    {
+        EndAttempt(job, by, AttemptOutcome.Cancelled, null);
+        job.Version--;
+        Finish(job, JobState.Cancelled, JobReason.None);
+    }
+
     private void ForceCancel(ModelJob job)
     {
         job.CancelRequested = true;
-        EndAttempt(job, "force", AttemptOutcome.Cancelled, null);
-        job.Version--;
-        Finish(job, JobState.Cancelled, JobReason.None);
+        CancelLeased(job, "force");
         Coverage.Add("leases ended by force");
     }
 }

@@ -48,7 +48,7 @@ public sealed partial class JobModel
         var move = new ModelMove(
             to,
             ViewText.Reference(job.Sequence, job.Queue.Name)!,
-            job.Copy() with
+            job.Copy(Gates) with
             {
                 RunAtMs = runAt,
             },
@@ -57,7 +57,7 @@ public sealed partial class JobModel
         if (!job.State.IsFinished())
             Finish(job, JobState.Cancelled, JobReason.None);
         job.TargetQueue = to;
-        RetainAs(job, JobState.Cancelled, job.RemoveAt, movedTo: null);
+        RetainAs(job, JobState.Cancelled, Retention.TimeAfterAttention(job), movedTo: null);
         job.HasMoved = true;
         _finishedIn = job.Queue;
         if (IsOwn(to))

@@ -66,6 +66,8 @@ public sealed partial class JobModel
         ChangeDeadLetterQueue(queue, deadLetterQueue);
         Reservations.ChangeLimits(queue, limits);
         ChangeRate(queue);
+        ScheduleAdmission(queue, queue.Settings.GroupConcurrency);
+        Configured?.Invoke(queue);
         Begin(CommandType.DeleteQueue, BulkAction.Delete, queue, new ModelFilter());
         queue.IsDeleted = true;
         _queues.Remove(name);
@@ -192,6 +194,7 @@ public sealed partial class JobModel
 
         EndUnusedSubscriptions();
         ResumePostponed();
+        EntryEnded?.Invoke();
     }
 
     /// <summary>
@@ -200,7 +203,8 @@ public sealed partial class JobModel
     private bool IsGone(ModelQueue queue) =>
         (queue.Enqueued > 0 || queue.WasNamed)
         && queue.Counts.All(count => count == 0)
-        && queue.KeysHeld == 0
+        && queue.Keyed.Count == 0
+        && !queue.IsPermanent
         && queue.Settings.IsEmpty
         && !queue.IsPaused
         && !IsNamed(queue)
@@ -244,14 +248,14 @@ public sealed partial class JobModel
     {
         if (job.State == JobState.Leased)
             EndLease(job, "deletion");
-        if (job.WindowEnd is null)
-            ReleaseKey(job);
         if (!job.State.IsFinished())
         {
             if (job.AwaitsDependencies || job.AwaitsEvent)
                 job.Reason = JobReason.None;
             job.AwaitsDependencies = false;
+            RemoveFromLists(job);
             job.State = JobState.Cancelled;
+            Lines.Leave(job);
         }
 
         job.DiesAt = null;
@@ -271,14 +275,11 @@ public sealed partial class JobModel
             return ResultCode.WrongState;
         if (job.State == JobState.Succeeded && LacksChoice(job, messages))
             return ResultCode.HasMessages;
-        bool heldUntilFirstLease = job.Spec.Key is not null && job.Spec.Until == UniqueUntil.Leased;
-        bool takesKey = job.Key is not null && job.WindowEnd is null && (!heldUntilFirstLease || job.Fence == 0);
-        if (takesKey && Holder(job.Queue, job.Key!) is not null)
+        if (!Lines.TryRejoin(job, out ModelJob? successor))
             return ResultCode.UniqueConflict;
         if (job.IsRemoved)
             return ResultCode.JobNotFound;
-        if (takesKey)
-            TakeKey(job);
+        job.UnreadMessages = 0;
         RemoveFromLists(job);
         InvalidateExpiredToken(job);
         (job.Attempt, job.Failures, job.FailureResets) = (0, 0, 0);
@@ -303,9 +304,12 @@ public sealed partial class JobModel
             job.Reason = JobReason.Dependency;
         if (job.AwaitsDependencies)
             Coverage.Add("jobs blocked by dependencies again");
+        if (job.State == JobState.Dead)
+            Places.Return(job);
         WaitUntil(job, runAt, retry: false);
         job.DiesAt = job.StartedThisRun ? null : job.RunAt + job.Spec.ExpireAfterMs;
         OnJobChanged(job);
+        Lines.BlockAgain(successor);
         return ResultCode.Ok;
     }
 }

@@ -116,7 +116,11 @@ public sealed partial class JobModel
             case PermitAvailable:
                 AwaitPermit(_everyQueue[(int)due.Key]);
                 break;
-            case GroupConcurrencyRaised:
+            case AdmitsToGroups when Places.TryReleaseNext(_everyQueue[(int)due.Key]):
+                _finishedIn = _everyQueue[(int)due.Key];
+                TrimAfterFinish();
+                break;
+            case AdmitsToGroups:
                 AdmitNext(_everyQueue[(int)due.Key], due);
                 break;
             case NotifyDependents:

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
@@ -32,7 +31,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private const int NotifyDependents = 9;
     private const int ScheduleIsDue = 12;
     private const int PermitAvailable = 13;
-    private const int GroupConcurrencyRaised = 14;
+    private const int AdmitsToGroups = 14;
 
     /// <summary>The value of <c>EndedBy</c> for a lease that expired instead of being ended by a call such as an ack.</summary>
     private const string Expiry = "expiry";
@@ -40,7 +39,6 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private readonly Dictionary<string, ModelQueue> _queues = new(StringComparer.Ordinal);
     private readonly Dictionary<Int128, KeyRecord> _keys = [];
     private readonly Dictionary<ulong, ModelJob> _jobs = [];
-    private readonly Dictionary<(ModelQueue Queue, string Key), ModelJob> _holders = [];
     private readonly SortedSet<(long Time, int Kind, ulong Sequence, Int128 Key)> _timers = [];
     private readonly Dictionary<ulong, JobDetails> _finishedSnapshots = [];
     private ulong _sequence;
@@ -61,6 +59,17 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     public event Action<ModelJob>? Granting;
 
     public event Action<ModelJob>? Changed;
+
+    /// <summary>Raised for each job that is enqueued, with the job that it became or duplicated, and whether it was stored.</summary>
+    public event Action<PlainJob, ModelJob, bool>? Enqueued;
+
+    /// <summary>Raised just before a job is removed that no client has deleted, with whether space is short.</summary>
+    public event Action<ModelJob, bool>? Evicting;
+
+    /// <summary>Raised when a queue's settings have changed.</summary>
+    public event Action<ModelQueue>? Configured;
+
+    public event Action? EntryEnded;
 
     /// <summary>
     /// Raised when a lease ends, just before the job changes. The string names the cause, such as "ack" or "expiry".
@@ -101,6 +110,10 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         _timers.Count == 0 || _timers.Min.Time == ModelJob.RetainUntilMoved ? long.MaxValue : _timers.Min.Time;
 
     private ModelSubqueues Subqueues => field ??= new(this);
+
+    private ModelLines Lines => field ??= new(this);
+
+    private ModelRetention Retention => field ??= new(this);
 
     public ModelQueue? Queue(string name) => _queues.GetValueOrDefault(name);
 
@@ -149,7 +162,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     public void Set(ReplicatedSettings settings)
     {
         bool keepsOther = settings.DefaultKeepFinished != Settings.DefaultKeepFinished;
-        Settings = settings;
+        Settings = Gates.KeepsFailedJobs ? settings : settings with { IsDefaultKeepDeadSet = false };
         if (!keepsOther)
             return;
         foreach (ModelQueue queue in _queues.Values)
@@ -175,10 +188,10 @@ public sealed partial class JobModel(ReplicatedSettings initial)
                 BecomesDue(job);
                 break;
             case WindowEnds:
-                ReleaseKey(job);
+                job.HoldsKey = false;
                 break;
             default:
-                RemoveJob(job);
+                Retention.End(job);
                 break;
         }
 
@@ -221,9 +234,10 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     }
 
     /// <summary>Updates the timers, the counts and the set of scheduled jobs after a job has changed.</summary>
-    private void OnJobChanged(ModelJob job)
+    internal void OnJobChanged(ModelJob job)
     {
         job.TouchedAt = Index;
+        job.Queue.UpdateKeyed(job);
         Changed?.Invoke(job);
         SetTimer(job, LeaseEnds, job is { State: JobState.Leased } ? job.LeaseEnd : null);
         SetTimer(job, Dies, job.DiesAt);
@@ -330,6 +344,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     private void AppendToReady(ModelJob job)
     {
+        Places.GoAhead(job);
         if (!Groups.TryEnter(job, Now))
             return;
         job.State = JobState.Ready;
@@ -342,10 +357,12 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     }
 
     /// <summary>Removes the job from whichever list of ready, finished or waiting jobs contains it.</summary>
-    private void RemoveFromLists(ModelJob job, bool usesTurn = false)
+    internal void RemoveFromLists(ModelJob job, bool usesTurn = false)
     {
         Subqueues.Leave(job, usesTurn);
         Groups.LeaveWaitList(job);
+        if (job.AwaitsPredecessor)
+            job.Reason = JobReason.None;
         job.ListNode.List?.Remove(job.ListNode);
         LeaveLimited(job);
         job.WasRequeued = false;
@@ -391,25 +408,22 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private void Finish(ModelJob job, JobState state, JobReason reason)
     {
         RemoveFromLists(job);
-        LeaveGroup(job);
+        (job.State, job.KeepsPlace) = (state, false);
+        Lines.Leave(job);
+        if (!Places.TryHold(job, reason))
+            LeaveGroup(job);
         job.Mailbox.Awaited = null;
         job.AwaitsDependencies = false;
         DependencyFinished(job, state, reason);
         job.DependentsAtEnd = job.Dependents;
-        job.State = state;
         job.Reason = reason;
         job.Retrying = false;
         job.DiesAt = null;
         job.Version++;
         job.FinishedAt = Now;
         job.FinishedIn = Index;
-        bool isKeptAsDead = state == JobState.Dead || job.WasCreatedCancelled;
-        job.RemoveAt =
-            Now + (isKeptAsDead ? job.Spec.KeepDeadMs ?? Settings.DefaultKeepDeadMs : job.KeepMs ?? Settings.DefaultKeepMs);
-        if (job.WindowEnd is null)
-            ReleaseKey(job);
-        job.RemoveAt = Math.Max(job.RemoveAt, job.KeptUntil ?? 0);
-        AddToFinished(job);
+        job.RemoveAt = Retention.TimeFor(job);
+        job.Queue.AddToFinished(job);
         if (_finishedIn is { } other && other != job.Queue)
             TrimLater(other);
         _finishedIn = job.Queue;
@@ -433,15 +447,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         TrimLater(queue);
     }
 
-    private static void AddToFinished(ModelJob job)
-    {
-        if (job.State == JobState.Dead)
-            job.Queue.Dead.AddLast(job.ListNode);
-        else if (job.KeptUntil is null && !job.WasCreatedCancelled)
-            job.Queue.Finished.AddLast(job.ListNode);
-    }
-
-    private void TrimLater(ModelQueue queue)
+    internal void TrimLater(ModelQueue queue)
     {
         if (queue.IsTrimming || !KeepsTooMany(queue))
             return;
@@ -462,11 +468,13 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private bool KeepsTooMany(ModelQueue queue) =>
         queue.Finished.Count > (queue.Settings.KeepFinished ?? Settings.DefaultKeepFinished);
 
-    private void RemoveOldest(ModelQueue queue)
+    private void RemoveOldest(ModelQueue queue) => Evict(queue.Finished.First!.Value, isForSpace: false);
+
+    internal void Evict(ModelJob job, bool isForSpace)
     {
-        ModelJob oldest = queue.Finished.First!.Value;
-        RemoveJob(oldest);
-        OnJobChanged(oldest);
+        Evicting?.Invoke(job, isForSpace);
+        RemoveJob(job);
+        OnJobChanged(job);
     }
 
     private void RemoveJob(ModelJob job)
@@ -485,14 +493,14 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         job.StartedAt = job.FinishedAt = null;
         job.Attempts.Clear();
         job.Mailbox.Clear();
-        job.Failures = 0;
+        job.Failures = job.UnreadMessages = 0;
     }
 
     /// <summary>
     /// Sets the job's due time. A due job becomes ready immediately, unless earlier due jobs of its queue are not ready yet. A
     /// job that awaits dependencies or an event stays blocked.
     /// </summary>
-    private void WaitUntil(ModelJob job, long runAt, bool retry)
+    internal void WaitUntil(ModelJob job, long runAt, bool retry)
     {
         job.RunAt = runAt;
         job.IsReleasedHead = (job.Waits.Count > 0 || job.Attempt > 0) && job.HasGroupSlot;
@@ -500,9 +508,12 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         job.DueBeforeReplacement = null;
         if (job.IsExternal)
             job.Reason = JobReason.External;
-        if (job.AwaitsDependencies || job.IsExternal)
+        bool hasPredecessor = !job.AwaitsDependencies && ModelLines.PredecessorOf(job) is not null;
+        if (hasPredecessor)
+            job.Reason = JobReason.Predecessor;
+        if (job.AwaitsDependencies || job.IsExternal || hasPredecessor)
         {
-            if (!job.HasGroupSlot)
+            if (!job.HasGroupSlot || hasPredecessor)
                 LeaveGroup(job);
             job.State = JobState.Blocked;
             job.Queue.Dependent.AddLast(job.ListNode);
@@ -522,35 +533,10 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         job.IsSleeping = false;
     }
 
-    private void TakeKey(ModelJob job)
-    {
-        job.HoldsKey = true;
-        job.Queue.KeysHeld++;
-        _holders.Add((job.Queue, job.Key!), job);
-    }
-
-    private void ReleaseKey(ModelJob job)
-    {
-        if (!job.HoldsKey)
-            return;
-        job.HoldsKey = false;
-        job.Queue.KeysHeld--;
-        _holders.Remove((job.Queue, job.Key!));
-    }
-
     private long RunAt(long? delayMs, long? runAtMs, long? defaultDelay) =>
         runAtMs is { } at ? Math.Max(at, Now) : Now + (delayMs ?? defaultDelay ?? 0);
 
-    private static string? KeyOf(ModelQueue? queue, PlainJob spec)
-    {
-        if (spec.Key is not null || queue is null || !queue.Settings.UniqueBy)
-            return spec.Key;
-        if (spec.PayloadKind != PayloadKind.Json)
-            return "[null]";
-        using JsonDocument document = JsonDocument.Parse(spec.Payload!);
-        bool has = document.RootElement.ValueKind == JsonValueKind.Object && document.RootElement.TryGetProperty("k", out _);
-        return has ? $"[{document.RootElement.GetProperty("k").GetRawText()}]" : "[null]";
-    }
+    private ModelKey? KeyOf(ModelQueue? queue, PlainJob spec) => ModelKey.Of(queue, spec, Gates);
 
     /// <summary>The stored outcome of the first request with an idempotency key.</summary>
     private sealed record KeyRecord(

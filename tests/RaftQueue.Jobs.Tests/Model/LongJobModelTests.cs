@@ -76,7 +76,7 @@ public sealed class LongJobModelTests
         while (steps.Count < StepsPerRun)
         {
             int lowest = choices.OneIn(4) ? 0 : ModelRun.FirstLongJobVerb;
-            int verb = lowest + choices.Below(ModelRun.MaxVerb + 1 - lowest);
+            int verb = lowest + choices.Below(ModelRun.FirstDefaultsVerb - lowest);
             steps.Add(new RawStep(verb, choices.Of(0, choices.Below(200)), choices.OneIn(4), choices.Below(int.MaxValue)));
         }
 

@@ -87,6 +87,7 @@ public sealed partial class ModelRun
             DrainShardMessages();
         }
 
+        DeleteKeptJobs();
         BulkChecker.CheckOrderAndPace(_model.AllOperations, queueCount: QueueNames.Length);
         Assert.Equal(long.MaxValue, _local.Store.NextDueMs);
         Assert.Equal(0, _local.Store.JobCount);
@@ -120,6 +121,19 @@ public sealed partial class ModelRun
             _local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts + audit + claims + quotas,
             "pages were leaked"
         );
+    }
+
+    /// <summary>Lets the built-in retention end, and deletes the jobs that stay beyond it.</summary>
+    private void DeleteKeptJobs()
+    {
+        _now += 15 * DayMs;
+        DrainShardMessages();
+        if (_model.Jobs.All(job => job.IsRemoved))
+            return;
+        Add(CommandType.Bulk, Bodies.Bulk(BulkAction.Delete, new()), () => _model.Bulk(BulkAction.Delete, new()));
+        DrainShardMessages();
+        _now += 100_000;
+        DrainShardMessages();
     }
 
     public static void AssertSamePages(Replica one, Replica other)

@@ -16,6 +16,8 @@ public sealed partial class ModelRun
         {
             PayloadContains = choices.OneIn(5) ? choices.Of("1", "2", "\"K\": ", "z\":") : null,
             ErrorContains = choices.OneIn(8) ? choices.Of("BOOM", "such host", "dependency") : null,
+            HoldsGroup = HasSafeDefaults && choices.OneIn(12),
+            HasUnreadMessages = HasSafeDefaults && choices.OneIn(16),
             Parent = choices.OneIn(8) ? AnyJob(choices) : null,
             Ids = choices.OneIn(8) ? [AnyJob(choices), AnyJob(choices), AnyJob(choices) with { Shard = new ShardId(1) }] : [],
         };

@@ -15,7 +15,7 @@ namespace RaftQueue.Jobs.Tests.Model;
 public sealed partial class ModelRun : IDisposable
 {
     /// <summary>The highest <see cref="RawStep.Verb"/> that selects an action of its own.</summary>
-    public const int MaxVerb = 35;
+    public const int MaxVerb = 46;
 
     private static readonly string[] QueueNames = ["a", "b", "c", "d"];
 
@@ -74,6 +74,7 @@ public sealed partial class ModelRun : IDisposable
         GroupWatch.Attach(_model, Assert.Fail);
         FairnessWatch.Attach(_model, Assert.Fail);
         UniqueWatch.Attach(_model, Assert.Fail);
+        PromiseWatch.AttachAll(_model, (violation, _) => Assert.Fail(violation));
         byte[] first = _encodeEntry(++_index, _now, [Entries.Membership()]);
         _local.Apply(first);
         _follower.Apply(first);
@@ -165,6 +166,12 @@ public sealed partial class ModelRun : IDisposable
             33 => Complete,
             34 => Steer,
             35 => UseMessages,
+            36 => UseBuiltInRetention,
+            37 => ConfigureOrder,
+            38 or 39 => EnqueueVersions,
+            40 or 41 or 42 => RunVersions,
+            43 or 44 or 45 => Operate,
+            46 => PassWeeks,
             _ => choices =>
                 Add(CommandType.Tick, Bodies.Tick(1 + choices.Below(400)), () => ResultText.Head(ResultCode.Ok, false, _index)),
         };

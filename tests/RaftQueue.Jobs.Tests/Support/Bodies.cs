@@ -13,14 +13,16 @@ public static class Bodies
         string queue,
         bool single,
         IReadOnlyList<PlainJob> jobs,
-        (int Key, int Body)? idempotency = null
+        (int Key, int Body)? idempotency = null,
+        bool requiresQueue = false
     ) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
             {
-                EnqueueCommand.WriteStart(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue), single, jobs.Count);
+                RecordWriter record = EnqueueCommand.WriteStart(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue), single, jobs.Count);
                 foreach (PlainJob job in jobs)
                     job.Write(writer);
+                EnqueueCommand.WriteEnd(writer, record, requiresQueue);
             }
         );
 

@@ -81,6 +81,7 @@ public static class ItemBodies
         {
             Lease = LeaseReference.Of(item.Token),
             Result = Utf8(item.Text),
+            UnlessCancelled = item.UnlessCancelled,
             FollowUps = ModelFollowUp.Encode(item.FollowUps),
             Logs = ModelLog.Encode(item.Logs),
         };

@@ -8,8 +8,9 @@ namespace RaftQueue.Checkers.Model;
 /// <param name="holderOf">Returns the stored job that holds a key in a queue.</param>
 internal sealed class ModelReplacements(
     ShardId shard,
-    Func<ModelFollowUp, string?> keyOf,
-    Func<string, string, ModelJob?> holderOf
+    Func<ModelFollowUp, ModelKey?> keyOf,
+    Func<string, ModelKey, ModelJob?> holderOf,
+    ModelLines lines
 )
 {
     public const string Error = "unique_conflict: this job cannot replace the job that holds its key";
@@ -31,20 +32,22 @@ internal sealed class ModelReplacements(
         )
             yield break;
         HashSet<JobId> awaited = [.. held.Where(one => one.Slot != 0).Select(IdOf)];
-        var holders = new Dictionary<(string, string), Holder>();
+        var holders = new Dictionary<(string, string, string?), Holder>();
         foreach ((int position, ModelFollowUp? one) in jobs.Index())
         {
             _earlier.Add(null);
             if (one is null)
                 continue;
             (string queue, PlainJob job) = one;
-            string? key = keyOf(one);
+            ModelKey? key = keyOf(one);
             Holder? holder = null;
-            if (key is not null && !holders.TryGetValue((queue, key), out holder) && holderOf(queue, key) is { } stored)
-                holder = holders[(queue, key)] = Holder.Of(stored);
+            if (key is not null && !holders.TryGetValue((queue, key.Text, key.Type), out holder) && holderOf(queue, key) is { } stored)
+                holder = holders[(queue, key.Text, key.Type)] = Holder.Of(stored);
+            if (holder?.Job is { } running && lines.Succeeds(job, running))
+                holder = null;
             Holder target = _earlier[^1] = holder ?? new Holder(new JobId(0, shard, position + 1), Runs(job), null, []);
             if (key is not null && (job is { Key: not null, Until: UniqueUntil.Window } ? job.WindowMs > 0 : !job.IsDead))
-                holders[(queue, key)] = target;
+                holders[(queue, key.Text, key.Type)] = target;
             if (!target.IsWaiting || (holder is not null && job.OnConflict != ConflictChoice.Replace))
                 continue;
             if (

@@ -84,6 +84,11 @@ public sealed record PlainJob
     /// <summary>The resume state that a dead letter or moved job inherits.</summary>
     public string? ResumeState { get; init; }
 
+    /// <summary>The schedule that a dead letter or moved job inherits, with the time of its occurrence.</summary>
+    public string? Schedule { get; init; }
+
+    public long ScheduledForMs { get; init; }
+
     /// <summary>
     /// The final state of a job that is stored without taking its key: cancelled if its parent's cancellation was requested, and
     /// dead if it could not replace the holder. It is not encoded.
@@ -134,6 +139,8 @@ public sealed record PlainJob
             ParentRevision = ParentRevision,
             IsExternal = IsExternal,
             ResumeState = Utf8(ResumeState),
+            Schedule = Utf8(Schedule),
+            ScheduledForMs = ScheduledForMs,
         };
         spec.Write(writer);
     }

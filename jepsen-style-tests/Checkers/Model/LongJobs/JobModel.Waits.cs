@@ -16,19 +16,19 @@ public sealed partial class JobModel
     {
         if (item.DependsOn.Count == 0)
             return null;
-        var newKeys = new Dictionary<(string Queue, string Key), PlainJob>();
+        var newKeys = new Dictionary<(string Queue, string Key, string? Type), PlainJob>();
         foreach ((int position, ModelFollowUp followUp) in item.FollowUps.Index())
         {
             if (RejectionOfIds(followUp.Job.DependsOn) is { } code)
                 return (code, position);
-            if (job.WaitingJobs().Where(HoldsGroupForWait).Append(job).Any(holder => IsInGroupOf(holder, followUp)))
+            if (job.WaitingJobs().Where(one => one.HoldsGroupForWait).Append(job).Any(holder => IsInGroupOf(holder, followUp)))
             {
                 if (!IsInGroupOf(job, followUp))
                     Coverage.Add("waits for the group of an ancestor");
                 return (ResultCode.WaitsForOwnGroup, position);
             }
 
-            if (IsOwn(followUp.Queue) && Original(followUp, newKeys) is { IsExternal: false })
+            if (IsOwn(followUp.Queue) && (Original(followUp, newKeys) is { IsExternal: false } || Lines.WouldWait(followUp)))
                 return (ResultCode.WaitsForDuplicate, position);
         }
 
@@ -52,9 +52,6 @@ public sealed partial class JobModel
         return ids.Exists(one => Find(one.Sequence) is { IsExternal: false }) ? ResultCode.WaitsForOrdinaryJob : null;
     }
 
-    private static bool HoldsGroupForWait(ModelJob job) =>
-        job is { HasKeptSlotForWait: true, Waits.Count: > 0, Queue.Settings.GroupConcurrency: 1 };
-
     private void KeepOrYieldSlot(ModelJob job)
     {
         job.HasKeptSlotForWait = job.HasGroupSlot;
@@ -74,14 +71,14 @@ public sealed partial class JobModel
 
     /// <summary>Returns the job that a follow-up would duplicate, or null if there is none.</summary>
     /// <param name="newKeys">The unique keys that the earlier follow-ups take. The key of this one is added.</param>
-    private PlainJob? Original(ModelFollowUp followUp, Dictionary<(string Queue, string Key), PlainJob> newKeys)
+    private PlainJob? Original(ModelFollowUp followUp, Dictionary<(string Queue, string Key, string? Type), PlainJob> newKeys)
     {
         ModelQueue? queue = Queue(followUp.Queue);
         if (KeyOf(queue, followUp.Job) is not { } key)
             return null;
         if (queue is not null && Holder(queue, key) is { } holder)
             return holder.Spec;
-        return newKeys.TryAdd((followUp.Queue, key), followUp.Job) ? null : newKeys[(followUp.Queue, key)];
+        return newKeys.TryAdd((followUp.Queue, key.Text, key.Type), followUp.Job) ? null : newKeys[(followUp.Queue, key.Text, key.Type)];
     }
 
     /// <summary>

@@ -58,13 +58,10 @@ public sealed partial class JobModel
     {
         foreach ((_, ulong sequence) in command.Jobs)
         {
-            if (Touch(sequence) is not { State: JobState.Succeeded, KeepMs: null, IsExternal: false } job)
+            if (Touch(sequence) is not { } job || !Retention.IsExpendable(job))
                 continue;
-            if (Now - job.FinishedAt < 60_000 || job.Queue.Settings.Default("keepMs") is not null)
-                continue;
-            RemoveJob(job);
-            OnJobChanged(job);
-            Coverage.Add("succeeded jobs removed early");
+            Coverage.Add(job.IsKeptIndefinitely ? "kept jobs removed for lack of space" : "succeeded jobs removed early");
+            Evict(job, isForSpace: true);
         }
 
         return Head(ResultCode.Ok);

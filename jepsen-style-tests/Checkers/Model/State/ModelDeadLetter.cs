@@ -20,7 +20,7 @@ public sealed record ModelDeadLetter(
 {
     public ModelLog Log { get; init; } = ModelLog.Empty;
 
-    public static ModelDeadLetter Of(ModelJob job)
+    public static ModelDeadLetter Of(ModelJob job, VersionGates gates)
     {
         ArgumentNullException.ThrowIfNull(job);
         return new ModelDeadLetter(
@@ -29,7 +29,7 @@ public sealed record ModelDeadLetter(
             job.Reason,
             [.. job.DiedIn, HashOf(job.Queue.Name)],
             [.. job.Attempts],
-            job.Copy()
+            job.Copy(gates)
         )
         {
             Log = new ModelLog(job.Log.Dropped, job.Log.Lines),

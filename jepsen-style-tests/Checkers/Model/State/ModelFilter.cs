@@ -39,6 +39,10 @@ public sealed partial record ModelFilter
 
     public string? ErrorContains { get; init; }
 
+    public bool HoldsGroup { get; init; }
+
+    public bool HasUnreadMessages { get; init; }
+
     /// <summary>The job must be one of these. Their slots are ignored.</summary>
     public JobId[] Ids { get; init; } = [];
 
@@ -64,6 +68,8 @@ public sealed partial record ModelFilter
     public bool MatchesSummary(ModelJob job, JobState state) =>
         (Queue is null || Queue == job.Queue.Name)
         && (States.Length == 0 || States.Contains(state))
+        && (!HoldsGroup || (state == JobState.Dead && job.HoldsGroup))
+        && (!HasUnreadMessages || (state == JobState.Succeeded && job.UnreadMessages > 0))
         && (CreatedAfter is null || job.CreatedAt > CreatedAfter)
         && (CreatedBefore is null || job.CreatedAt < CreatedBefore)
         && (Retrying is null || Retrying == (state == JobState.Scheduled && job.Retrying));
@@ -93,6 +99,8 @@ public sealed partial record ModelFilter
             CreatedAfter = filter.CreatedAfterMs,
             CreatedBefore = filter.CreatedBeforeMs,
             Retrying = filter.Retrying,
+            HoldsGroup = filter.HoldsGroup,
+            HasUnreadMessages = filter.HasUnreadMessages,
             Group = ViewText.Text(filter.Group),
             Parent = filter.Parent,
             PayloadContains = ViewText.Text(filter.PayloadContains),
@@ -119,6 +127,8 @@ public sealed partial record ModelFilter
             CreatedAfterMs = CreatedAfter,
             CreatedBeforeMs = CreatedBefore,
             Retrying = Retrying,
+            HoldsGroup = HoldsGroup,
+            HasUnreadMessages = HasUnreadMessages,
             Group = Utf8(Group),
             Parent = Parent,
             PayloadContains = Utf8(PayloadContains),
@@ -129,7 +139,7 @@ public sealed partial record ModelFilter
     public override string ToString() =>
         $"{Queue ?? "all queues"} [{string.Join(',', States)}] type {Type} key {Key} worker {Worker} tags "
         + $"[{string.Join(',', Tags)}] created {CreatedAfter} to {CreatedBefore} retrying {Retrying} group {Group} "
-        + $"parent {Parent} "
+        + $"parent {Parent} holds group {HoldsGroup} unread {HasUnreadMessages} "
         + $"payload {PayloadContains} error {ErrorContains} ids [{string.Join(',', Ids.Select(id => id.Sequence))}]";
 
     private static bool Contains(string? content, string text) =>

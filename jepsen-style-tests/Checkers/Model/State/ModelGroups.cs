@@ -7,7 +7,7 @@ namespace RaftQueue.Checkers.Model;
 /// <param name="find">Returns the job with a sequence number.</param>
 internal sealed class ModelGroups(Func<string, long> numberOf, Func<ulong, ModelJob> find)
 {
-    /// <summary>The position to which the first job of an ordered batch returns.</summary>
+    /// <summary>The position to which the first job of an ordered batch returns, and a job that has lost its slot.</summary>
     public const long HeadPosition = 1;
 
     public static bool HasFreeSlot(ModelQueue queue, string group) =>
@@ -39,9 +39,15 @@ internal sealed class ModelGroups(Func<string, long> numberOf, Func<ulong, Model
     public IEnumerable<ModelJob> Waiting(ModelQueue queue, long number) =>
         queue.Blocked.GetViewBetween((number, 0, 0), (number, long.MaxValue, 0)).Select(entry => find(entry.Sequence));
 
+    /// <summary>Returns the job that gets the group's next slot, or null if none waits.</summary>
+    public ModelJob? Next(ModelQueue queue, long number) =>
+        Waiting(queue, number).Where((job, position) => position == 0 || job.KeepsPlace).MinBy(job => job.Sequence);
+
+    public ModelJob? NextWith(ModelJob job) => Next(job.Queue, numberOf(job.Group!));
+
     /// <summary>Returns the members of earlier ordered batches that wait for this job's slot.</summary>
     public IEnumerable<ModelJob> MembersAfter(ModelJob job) =>
-        job.HasGroupSlot ? WaitingWith(job).TakeWhile(other => other.KeptPosition != 0) : [];
+        job is { HasGroupSlot: true, Fence: not 0 } ? WaitingWith(job).TakeWhile(other => other.KeptPosition != 0) : [];
 
     public long? BlockedSince(ModelQueue queue) =>
         queue.Blocked.Where(entry => entry.Place != HeadPosition).Min(entry => (long?)find(entry.Sequence).GroupBlockedSince);
@@ -108,9 +114,9 @@ internal sealed class ModelGroups(Func<string, long> numberOf, Func<ulong, Model
         );
         while (request.HasRoom && request.Granted.Count < maxJobs && heads.TryDequeue(out ModelJob? head))
         {
-            ModelJob? next = WaitingWith(head).FirstOrDefault();
+            ModelJob? next = NextWith(head);
             if (
-                next is not { Attempt: 0, MaxAttempts: > 1, AllLimits.Count: 0 }
+                next is not { KeepsPlace: false, Attempt: 0, MaxAttempts: > 1, AllLimits.Count: 0 }
                 || TypeOf(next) != TypeOf(head)
                 || !isAvailable(next)
             )

@@ -24,6 +24,9 @@ public sealed record ModelItem(LeaseToken Token)
     /// <summary>For extends: the new lease duration.</summary>
     public long LeaseMs { get; init; }
 
+    /// <summary>For acks: whether the job ends as cancelled if that was requested.</summary>
+    public bool UnlessCancelled { get; init; }
+
     /// <summary>For nacks: whether the job dies without further retries.</summary>
     public bool Dead { get; init; }
 

@@ -77,6 +77,8 @@ public sealed class ModelJob
     /// <summary>Whether the job has held its group slot since its last wait began, and has not been leased since.</summary>
     public bool HasKeptSlotForWait { get; set; }
 
+    public bool HoldsGroupForWait => HasKeptSlotForWait && Waits.Count > 0 && Queue.Settings.GroupConcurrency == 1;
+
     /// <summary>Whether the job gave up its group slot for its last wait, and has not been leased since.</summary>
     public bool HasYieldedSlot { get; set; }
 
@@ -120,6 +122,12 @@ public sealed class ModelJob
 
     /// <summary>The <see cref="GroupWaitPosition"/> to which the member of an ordered batch returns, or 0.</summary>
     public long KeptPosition { get; set; }
+
+    /// <summary>Whether the job goes before the later jobs of its group that have not started, whenever they became due.</summary>
+    public bool KeepsPlace { get; set; }
+
+    /// <summary>Whether the job is dead, and its group waits for it.</summary>
+    public bool HoldsGroup => State == JobState.Dead && HasGroupSlot;
 
     /// <summary>How often the job has given up its position in its group.</summary>
     public int GroupDepartures { get; set; }
@@ -184,6 +192,9 @@ public sealed class ModelJob
     public ModelLeaseWrites Writes { get; set; } = new();
 
     public ModelMailbox Mailbox { get; } = new();
+
+    /// <summary>For a succeeded job, the number of messages that its handler had not read.</summary>
+    public int UnreadMessages { get; set; }
 
     /// <summary>
     /// The dependencies that keep the job from running, each with the status of which the job was last notified.
@@ -262,6 +273,16 @@ public sealed class ModelJob
 
     public bool HoldsKey { get; set; }
 
+    public bool HoldsKeyUntilLeased => Spec is { Key: not null, Until: UniqueUntil.Leased };
+
+    /// <summary>Whether a version created or replaced the job, which therefore waits for the earlier jobs of its line.</summary>
+    public bool IsReplacement { get; set; }
+
+    /// <summary>See <see cref="ModelLines"/>.</summary>
+    public bool IsInLine => Key is not null && WindowEnd is null && !IsExternal && !State.IsFinished();
+
+    public bool AwaitsPredecessor => State == JobState.Blocked && Reason == JobReason.Predecessor;
+
     public long? WindowEnd { get; set; }
 
     public JobState State { get; set; }
@@ -303,7 +324,7 @@ public sealed class ModelJob
     /// <summary>
     /// The name of the recurring schedule that created the job. <c>ScheduledFor</c> is the scheduled time of that run.
     /// </summary>
-    public string? Schedule => FiredBy?.Name;
+    public string? Schedule => FiredBy?.Name ?? Spec.Schedule;
 
     /// <summary>The schedule that created the job or replaced it last. It may have been deleted since.</summary>
     public ModelSchedule? FiredBy { get; set; }
@@ -336,6 +357,11 @@ public sealed class ModelJob
     /// another shard.
     /// </summary>
     public const long RetainUntilMoved = (1L << 48) - 1;
+
+    /// <summary>The removal time of a job that stays until a client deals with it.</summary>
+    public const long RetainIndefinitely = long.MaxValue;
+
+    public bool IsKeptIndefinitely => State.IsFinished() && RemoveAt == RetainIndefinitely;
 
     /// <summary>
     /// Whether the job is dead and is being sent to a dead letter queue in another shard. Its state cannot change until the
@@ -467,6 +493,9 @@ public sealed class ModelJob
             IsExternal = IsExternal,
             CompletedBy = CompletedBy,
             ExpiresAt = AwaitsEvent ? DiesAt : null,
+            Predecessor = AwaitsPredecessor ? ModelLines.PredecessorOf(this)?.Sequence : null,
+            HoldsGroup = HoldsGroup,
+            UnreadMessages = UnreadMessages,
             AwaitedMessage = WaitsToRun ? Mailbox.Awaited : null,
             Limits = string.Join(' ', Limits),
             HeldBackBy = HeldBackBy,
@@ -494,7 +523,7 @@ public sealed class ModelJob
     /// Returns the fields that a dead letter or a moved job keeps: everything that the producer set, except the due time and the
     /// expiry.
     /// </summary>
-    public PlainJob Copy() =>
+    public PlainJob Copy(VersionGates gates) =>
         new()
         {
             Payload = Payload,
@@ -514,6 +543,8 @@ public sealed class ModelJob
             Parent = Spec.Parent,
             IsExternal = IsExternal,
             ResumeState = ResumeState,
+            Schedule = gates.CopiesKeepSchedule ? Schedule : null,
+            ScheduledForMs = gates.CopiesKeepSchedule ? ScheduledFor ?? 0 : 0,
         };
 
     /// <summary>Limits a due time to <c>unique.maxDelayMs</c> after the job's creation or the end of its latest run.</summary>

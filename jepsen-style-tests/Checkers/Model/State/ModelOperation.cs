@@ -92,6 +92,7 @@ public sealed class ModelOperation
     internal bool AppliesTo(ModelJob job, JobState state) =>
         Action switch
         {
+            BulkAction.Cancel when state == JobState.Dead => Filter.HoldsGroup && job.HoldsGroup,
             BulkAction.Cancel when state == JobState.Cancelled => job.EndedByDependency,
             BulkAction.Cancel => state is JobState.Scheduled or JobState.Blocked or JobState.Ready or JobState.Leased,
             BulkAction.Retry => state is JobState.Dead or JobState.Cancelled,

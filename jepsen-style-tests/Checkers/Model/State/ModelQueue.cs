@@ -68,6 +68,9 @@ public sealed class ModelQueue
     /// <summary>The dead jobs, in the order in which they died.</summary>
     public LinkedList<ModelJob> Dead { get; } = new();
 
+    /// <summary>The succeeded jobs with unread messages, which are not in <see cref="Finished"/>.</summary>
+    public LinkedList<ModelJob> Unread { get; } = new();
+
     /// <summary>The scheduled jobs that are not retrying, ordered by due time and sequence number.</summary>
     public SortedSet<(long RunAt, ulong Sequence)> Scheduled { get; } = [];
 
@@ -103,8 +106,11 @@ public sealed class ModelQueue
     /// </summary>
     public long? PermitAt { get; set; }
 
-    /// <summary>The number of unique keys held, including those of removed jobs.</summary>
-    public long KeysHeld { get; set; }
+    /// <summary>Whether an SQS client has sent to the queue, which then stays when it is empty.</summary>
+    public bool IsPermanent { get; set; }
+
+    /// <summary>The jobs of each unique key in the order of their creation, including removed jobs that still hold it.</summary>
+    public Dictionary<string, List<ModelJob>> Keyed { get; } = [];
 
     public long[] Counts { get; } = new long[JobStates.Count];
 
@@ -117,6 +123,33 @@ public sealed class ModelQueue
     public long Failed { get; set; }
 
     public SortedSet<(long RunAt, ulong Sequence)> Waiting(bool retrying) => retrying ? Retries : Scheduled;
+
+    public IEnumerable<ModelJob> JobsWith(string? key) => key is null ? [] : Keyed.GetValueOrDefault(key) ?? [];
+
+    /// <summary>Adds a new job to <see cref="Keyed"/>, or removes one that is gone.</summary>
+    internal void UpdateKeyed(ModelJob job)
+    {
+        if (job.Key is null)
+            return;
+        List<ModelJob> jobs = Keyed[job.Key] = Keyed.GetValueOrDefault(job.Key) ?? [];
+        if (job is { IsRemoved: true, HoldsKey: false })
+            jobs.Remove(job);
+        else if (!jobs.Contains(job))
+            jobs.Add(job);
+        if (jobs.Count == 0)
+            Keyed.Remove(job.Key);
+    }
+
+    internal void AddToFinished(ModelJob job)
+    {
+        job.ListNode.List?.Remove(job.ListNode);
+        if (job.State == JobState.Dead)
+            Dead.AddLast(job.ListNode);
+        else if (job.UnreadMessages > 0)
+            Unread.AddLast(job.ListNode);
+        else if (job.KeptUntil is null && !job.WasCreatedCancelled)
+            Finished.AddLast(job.ListNode);
+    }
 
     /// <summary>Returns the type that a new job gets in this queue.</summary>
     public string? TypeOf(PlainJob job) => job.Type ?? Settings.DefaultText("type");

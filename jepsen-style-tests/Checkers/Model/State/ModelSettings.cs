@@ -31,6 +31,8 @@ public sealed class ModelSettings
     /// <summary>The number of jobs per group that may run concurrently; 1 by default.</summary>
     public long GroupConcurrency => _map["groupConcurrency"] as long? ?? 1;
 
+    public bool HoldsGroupsAtDead => _map["onDead"] is "hold";
+
     public long? MaxJobs => _map["maxJobs"] as long?;
 
     public string? DeadLetterQueue => _map["deadLetterQueue"] as string;

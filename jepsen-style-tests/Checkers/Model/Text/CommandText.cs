@@ -263,7 +263,7 @@ internal static class CommandText
             jobs.Add(Plain(spec));
         }
 
-        return model.Enqueue(Text(command.Queue), command.Single, jobs, KeyOf(command.Envelope));
+        return model.Enqueue(Text(command.Queue), command.Single, jobs, KeyOf(command.Envelope), command.RequiresQueue);
     }
 
     private static string DeadLetter(JobModel model, ReadOnlySpan<byte> body)
@@ -419,6 +419,8 @@ internal static class CommandText
             ParentRevision = spec.ParentRevision,
             IsExternal = spec.IsExternal,
             ResumeState = ViewText.Text(spec.ResumeState),
+            Schedule = ViewText.Text(spec.Schedule),
+            ScheduledForMs = spec.ScheduledForMs,
         };
     }
 
@@ -490,6 +492,7 @@ internal static class CommandText
                 return new ModelItem(TokenOf(ack.Lease))
                 {
                     Text = ViewText.Text(ack.Result),
+                    UnlessCancelled = ack.UnlessCancelled,
                     FollowUps = Plain(ack.FollowUps),
                     Logs = ModelLog.DecodeLines(ack.Logs),
                 };

@@ -72,6 +72,9 @@ public static class ViewText
             IsExternal = view.IsExternal,
             CompletedBy = Text(view.CompletedBy),
             ExpiresAt = view.ExpiresAtMs,
+            Predecessor = view.Predecessor?.Sequence,
+            HoldsGroup = view.HoldsGroup,
+            UnreadMessages = view.UnreadMessages,
             AwaitedMessage = ModelMailbox.Position.Of(view.AwaitMessage),
             Limits = string.Join(' ', Names(view.Limits)),
             HeldBackBy = Text(view.HeldBackBy),
@@ -127,10 +130,14 @@ public static class ViewText
             )
             + HeldBy(heldBy)
             + ModelSettings.Text(ModelMap.Read(view.Settings))
-            + GroupBlocked(view.GroupBlockedSinceMs);
+            + GroupBlocked(view.GroupBlockedSinceMs)
+            + Attention(view.HeldGroups, view.JobsWithUnreadMessages);
     }
 
     internal static string GroupBlocked(long? sinceMs) => sinceMs is null ? "" : $" blocked by a group since {sinceMs}";
+
+    internal static string Attention(long heldGroups, long jobsWithUnreadMessages) =>
+        (heldGroups > 0 ? $" held groups {heldGroups}" : "") + (jobsWithUnreadMessages > 0 ? $" unread {jobsWithUnreadMessages}" : "");
 
     internal static string HeldBy(IEnumerable<(string Limit, long Jobs)> rows) =>
         string.Join(',', rows.Select(row => $"{row.Limit}={row.Jobs}")) is { Length: > 0 } text ? $" held by {text}" : "";

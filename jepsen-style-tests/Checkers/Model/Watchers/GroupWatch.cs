@@ -10,7 +10,8 @@ namespace RaftQueue.Checkers.Model;
 /// A job is ahead if it has started and is not finished, or if it became due earlier. The moved copy of a postponed head has the
 /// position of a job that became due at its move, and counts as started once it is no longer blocked. The check uses only job
 /// state that clients can see, not the model's own bookkeeping of groups. An external job never runs, so it is ahead of no job. A
-/// job that gave up its slot for a wait queues again.
+/// job that gave up its slot for a wait queues again. Only started jobs are ahead of a job that returns to its place, whose order
+/// <see cref="RetryOrderWatch"/> checks.
 /// </remarks>
 public static class GroupWatch
 {
@@ -59,7 +60,7 @@ public static class GroupWatch
         List<ulong> ahead =
         [
             .. group
-                .Where(other => other != job && (HasStarted(other) || (!other.AwaitsDependencies && other.DueInGroupAt < dueMs)))
+                .Where(other => other != job && (HasStarted(other) || (!job.KeepsPlace && other is { AwaitsDependencies: false, AwaitsPredecessor: false } && other.DueInGroupAt < dueMs)))
                 .Select(other => other.Sequence),
         ];
 

@@ -5,7 +5,7 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>
 /// Checks property P4 on every job change in a replayed log: at most one job per queue holds a unique key. The holder is derived
 /// from the job's <c>until</c> option, which sets how long the key is held, and its client-visible state, not from the model's
-/// own index of keys.
+/// own index of keys. A job hands its key over to a later version, and <see cref="VersionWatch"/> checks the order of the two.
 /// </summary>
 public static class UniqueWatch
 {
@@ -13,18 +13,32 @@ public static class UniqueWatch
     public static void Attach(JobModel model, Action<string> report)
     {
         ArgumentNullException.ThrowIfNull(model);
-        var holders = new Dictionary<(ModelQueue Queue, string Key), ModelJob>();
+        var holders = new Dictionary<(ModelQueue Queue, string Key), HashSet<ModelJob>>();
+        var succeeded = new HashSet<ModelJob>();
         model.Changed += job =>
         {
-            if (!Holds(job, model.Now))
+            if (job.Key is null)
                 return;
-            if (holders.TryGetValue((job.Queue, job.Key!), out ModelJob? other) && other != job && Holds(other, model.Now))
+            HashSet<ModelJob> jobs = holders[(job.Queue, job.Key)] = holders.GetValueOrDefault((job.Queue, job.Key)) ?? [];
+            jobs.Add(job);
+            succeeded.UnionWith(jobs.Where(one => jobs.Any(other => Succeeds(other, one))));
+            succeeded.ExceptWith(jobs.Where(one => one.State.IsFinished()));
+            jobs.RemoveWhere(one => !Holds(one, model.Now));
+            if (!jobs.Contains(job) || succeeded.Contains(job))
+                return;
+            if (jobs.FirstOrDefault(one => one != job && !succeeded.Contains(one) && !MayShare(job, one, model.Gates)) is { } other)
                 report(
                     $"at {model.Index}, jobs {other.Sequence} and {job.Sequence} of {job.Queue.Name} both hold the key {job.Key}"
                 );
-            holders[(job.Queue, job.Key!)] = job;
         };
     }
+
+    private static bool Succeeds(ModelJob later, ModelJob job) =>
+        later is { IsReplacement: true, IsInLine: true } && job.WindowEnd is null && job.Sequence < later.Sequence;
+
+    /// <summary>Jobs of different types do not compete for a derived key.</summary>
+    private static bool MayShare(ModelJob job, ModelJob other, VersionGates gates) =>
+        gates.DerivesKeysByType && job.Key is ['[' or 's', ..] && (job.Spec.Type != other.Spec.Type || job.ReplacedAt.Count + other.ReplacedAt.Count > 0);
 
     /// <summary>
     /// Returns whether the job holds its unique key, which makes other jobs with that key duplicates. The copy of a dead-lettered

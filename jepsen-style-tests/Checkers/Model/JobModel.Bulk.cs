@@ -119,7 +119,9 @@ public sealed partial class JobModel
             bool isOverruled = _running.Exists(cancel => Overrules(cancel, operation) && cancel.Matches(job, JobState.Ready));
             if (job.DependsOnRejection)
                 Coverage.Add("dependents of rejections that a bulk retry skipped");
-            return !isOverruled && !job.DependsOnRejection && MakeReadyAgain(job) == ResultCode.Ok;
+            if (job.IsOutdated)
+                Coverage.Add("outdated versions that a bulk retry skipped");
+            return !isOverruled && !job.DependsOnRejection && !job.IsOutdated && MakeReadyAgain(job) == ResultCode.Ok;
         }
 
         if (operation.Action == BulkAction.RetryNow)

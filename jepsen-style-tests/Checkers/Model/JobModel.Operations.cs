@@ -279,7 +279,7 @@ public sealed partial class JobModel
             return ResultCode.UniqueConflict;
         if (job.IsRemoved)
             return ResultCode.JobNotFound;
-        job.UnreadMessages = 0;
+        (job.UnreadMessages, job.IsOutdated) = (0, false);
         RemoveFromLists(job);
         InvalidateExpiredToken(job);
         (job.Attempt, job.Failures, job.FailureResets) = (0, 0, 0);

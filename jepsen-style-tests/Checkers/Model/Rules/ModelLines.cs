@@ -41,6 +41,12 @@ internal sealed class ModelLines(JobModel model)
         job.HoldsKey = false;
         if (!model.Gates.RunsLatestVersionLast)
             return;
+        if (job is { IsReplacement: true, State: JobState.Succeeded })
+        {
+            foreach (ModelJob earlier in job.Queue.JobsWith(job.Key).TakeWhile(other => other != job))
+                earlier.IsOutdated |= earlier is { IsReplacement: true, State: JobState.Dead };
+        }
+
         if (FormerHolders(job.Queue, job.Key).LastOrDefault() is { HoldsKeyUntilLeased: false } newest && TryTakeFreeKey(newest))
             model.Coverage.Add("keys that returned to an earlier version");
         foreach (ModelJob next in job.Queue.JobsWith(job.Key).Where(other => other.AwaitsPredecessor && PredecessorOf(other) is null).ToList())

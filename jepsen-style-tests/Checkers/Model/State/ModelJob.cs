@@ -278,6 +278,9 @@ public sealed class ModelJob
     /// <summary>Whether a version created or replaced the job, which therefore waits for the earlier jobs of its line.</summary>
     public bool IsReplacement { get; set; }
 
+    /// <summary>Whether a later replacement succeeded while this one was dead, so that bulk retries skip it.</summary>
+    public bool IsOutdated { get; set; }
+
     /// <summary>See <see cref="ModelLines"/>.</summary>
     public bool IsInLine => Key is not null && WindowEnd is null && !IsExternal && !State.IsFinished();
 

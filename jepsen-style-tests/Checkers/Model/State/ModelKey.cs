@@ -29,7 +29,7 @@ internal sealed record ModelKey(string Text, bool ComparesType = false, string? 
     /// <summary>Returns the key that a retry needs. The job does not record whether its key was derived.</summary>
     public static ModelKey ForRetry(ModelJob job, VersionGates gates)
     {
-        bool looksDerived = job.Key is ['[', .., ']'] or ['s', 'h', 'a', '2', '5', '6', ':', .. { Length: 64 }];
+        bool looksDerived = job.Key is ['[', .., ']'] || (job.Key!.Length == 71 && job.Key.StartsWith("sha256:", StringComparison.Ordinal));
         return gates.DerivesKeysByType && job.Queue.Settings.UniqueBy && looksDerived ? new(job.Key!, true, job.Spec.Type) : new(job.Key!);
     }
 

@@ -35,11 +35,13 @@ public sealed partial class JobModel
             return Head(ResultCode.StateFull);
         if (ExceededQuota([job.Queue.Name]) is var (exceeded, _))
             return Head(exceeded);
-        bool startsOver = fields.HasFlag(ChangedFields.Payload) && job.DiffersFrom(given, job.Spec.Type);
-        if (startsOver && Gates.ProtectsResumeStates)
-            startsOver = job.PayloadKind != given.PayloadKind || ModelKey.Canonical(job.PayloadKind, job.Payload) != ModelKey.Canonical(given.PayloadKind, given.Payload);
+        bool startsOver = fields.HasFlag(ChangedFields.Payload) && ChangesPayload(job, given);
         if (startsOver && Gates.ProtectsResumeStates && job.ResumeState is not null && !fields.HasFlag(ChangedFields.ResumeState))
+        {
+            Coverage.Add("changes that would have cleared a resume state");
             return Head(ResultCode.HasResumeState);
+        }
+
         if (startsOver ? LacksChoice(job, messages) : DeletesMessages(job, messages) && job.State != JobState.Succeeded)
             return Head(ResultCode.HasMessages);
 
@@ -78,6 +80,17 @@ public sealed partial class JobModel
             AppendToReady(job);
         OnJobChanged(job);
         return Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()]));
+    }
+
+    private bool ChangesPayload(ModelJob job, PlainJob given)
+    {
+        bool differs = job.DiffersFrom(given, job.Spec.Type);
+        if (!differs || !Gates.ProtectsResumeStates || job.PayloadKind != given.PayloadKind)
+            return differs;
+        if (ModelKey.Canonical(job.PayloadKind, job.Payload) != ModelKey.Canonical(job.PayloadKind, given.Payload))
+            return true;
+        Coverage.Add("changes that only reformatted a payload");
+        return false;
     }
 
     private void ChangeResumeState(ModelJob job)

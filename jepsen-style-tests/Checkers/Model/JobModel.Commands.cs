@@ -5,7 +5,13 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>The reference model's commands that need no lease token: enqueue, lease, cancel and queue settings.</summary>
 public sealed partial class JobModel
 {
-    public string Enqueue(string name, bool single, IReadOnlyList<PlainJob> specs, (Int128 Key, Int128 Body)? key, bool requiresQueue = false)
+    public string Enqueue(
+        string name,
+        bool single,
+        IReadOnlyList<PlainJob> specs,
+        (Int128 Key, Int128 Body)? key,
+        bool requiresQueue = false
+    )
     {
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string response))
@@ -370,16 +376,20 @@ public sealed partial class JobModel
             CancelRequested = spec.StoredAs == JobState.Cancelled,
             Owner = owner,
             FiredBy = _firing,
-            ScheduledFor = _firing is not null ? _firedFor : spec.Schedule is null ? null : spec.ScheduledForMs,
+            ScheduledFor =
+                _firing is not null ? _firedFor
+                : spec.Schedule is null ? null
+                : spec.ScheduledForMs,
             HoldsKey = unique is not null && !empty && spec.StoredAs is null,
             IsReplacement = Lines.IsVersion(spec),
         };
         _jobs.Add(job.Sequence, job);
         queue.UpdateKeyed(job);
+        Coverage.AddNewJob(job);
         queue.Enqueued++;
         JobState? end = spec.IsDead ? JobState.Dead : Depend(job, Resolve(spec.DependsOn), spec.RunsAfterFailure);
         job.RunAt = job.Debounce(RunAt(spec.DelayMs, spec.RunAtMs, settings.Default("delayMs")), spec.MaxDelayMs, Now);
-        if (spec.StoredAs is null)
+        if (spec is { StoredAs: null, IsDead: false })
         {
             WaitUntil(job, job.RunAt, retry: false);
             job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
@@ -419,13 +429,12 @@ public sealed partial class JobModel
         JobState? end = Depend(holder, added, spec.RunsAfterFailure);
         long runAt = RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs"));
         runAt = holder.Debounce(runAt, spec.MaxDelayMs, Now);
-        holder.IsReplacement |= Lines.IsVersion(spec) && holder.WindowEnd is null;
+        holder.IsReplacement |= Lines.IsVersion(spec) && holder.IsInLine;
         holder.KeepsPlace &= runAt <= Now;
         bool isNewlyBlocked = (added.Count > 0 && holder.AwaitsDependencies) || ModelLines.PredecessorOf(holder) is not null;
         bool keepsPosition = runAt <= Now && !isNewlyBlocked && (holder.HasGroupSlot || holder.GroupWaitPosition != 0);
         int priority = (int)(spec.Priority ?? holder.Queue.Settings.Default("priority") ?? 0);
-        bool staysReady =
-            runAt <= Now && holder.State == JobState.Ready && !isNewlyBlocked && holder.Priority == priority;
+        bool staysReady = runAt <= Now && holder.State == JobState.Ready && !isNewlyBlocked && holder.Priority == priority;
         if (!staysReady && (!keepsPosition || holder.HasGroupSlot))
             RemoveFromLists(holder);
         if (holder.Attempt == 0 && !keepsPosition && holder.Waits.Count == 0)

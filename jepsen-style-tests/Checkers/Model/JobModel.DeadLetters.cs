@@ -65,7 +65,9 @@ public sealed partial class JobModel
             return;
         if (job.HoldsGroup || (job.ResumeState is not null && Gates.KeepsResumableJobsInQueue))
         {
-            Coverage.Add($"jobs {(job.HoldsGroup ? "that held a group" : "with a resume state")} that stayed out of the dead letter queue");
+            Coverage.Add(
+                $"jobs {(job.HoldsGroup ? "that held a group" : "with a resume state")} that stayed out of the dead letter queue"
+            );
             return;
         }
 

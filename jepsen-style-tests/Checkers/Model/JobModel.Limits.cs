@@ -39,7 +39,9 @@ public sealed partial class JobModel
     {
         if (queue.Settings.MaxJobs is not { } limit || queue.Unfinished + specs.Count <= limit)
             return ResultCode.Ok;
-        int created = specs.Count(spec => KeyOf(queue, spec) is not { } key || Holder(queue, key) is not { } holder || Lines.Succeeds(spec, holder));
+        int created = specs.Count(spec =>
+            KeyOf(queue, spec) is not { } key || Holder(queue, key) is not { } holder || Lines.Succeeds(spec, holder)
+        );
         if (created == 0 || queue.Unfinished + created <= limit)
             return ResultCode.Ok;
         return created > limit ? ResultCode.BatchTooLarge : ResultCode.QueueFull;

@@ -37,7 +37,11 @@ public sealed partial class JobModel
             return false;
         if (operation.Action == BulkAction.MoveBack && operation.Caller?.MayUse(to) == false)
             return false;
-        bool isTied = job.Dependencies.Count > 0 || job.HasDependents || job.Mailbox.IsInUse || (Gates.KeepsWaitingExternalJobs && job.AwaitsEvent);
+        bool isTied =
+            job.Dependencies.Count > 0
+            || job.HasDependents
+            || job.Mailbox.IsInUse
+            || (Gates.KeepsWaitingExternalJobs && job.AwaitsEvent);
         if (to == job.Queue.Name || job.IsInTransit || isTied || (Gates.KeepsFinishedExternalJobs && job.IsExternal))
             return false;
         if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues))

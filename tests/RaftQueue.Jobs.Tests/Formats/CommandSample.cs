@@ -30,6 +30,7 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
         [
             .. OnJobs(type, state),
             .. OnLongJobs(type, state),
+            .. WithFieldsOfVersion5(type, state),
             .. OnResources(type, state),
             .. OnAccess(type, state),
             .. BetweenShards(type, state),
@@ -99,6 +100,21 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
             _ => [],
         };
     }
+
+    private static CommandSample[] WithFieldsOfVersion5(CommandType type, FormatScenario state) =>
+        type switch
+        {
+            CommandType.Enqueue => [Rows(Bodies.Enqueue(Work, single: false, [new()], requiresQueue: true), "/3")],
+            CommandType.Ack => [Rows(ItemBodies.Of(type, [new(state.Tokens[0]) { UnlessCancelled = true }]), "/1")],
+            CommandType.Bulk => [new(Bodies.Bulk(BulkAction.Delete, new() { HoldsGroup = true, HasUnreadMessages = true }))],
+            CommandType.Settings => [new(Bodies.Settings(Settings with { IsDefaultKeepDeadSet = true }))],
+            CommandType.Pause => [new(Bodies.Operation(Stuck)) { ResultLists = ["/3/1/9"] }],
+            CommandType.DeadLetter =>
+            [
+                new(Bodies.DeadLetter(Other, Rich with { Schedule = "s", ScheduledForMs = 5 }, s_key), "/1/4"),
+            ],
+            _ => [],
+        };
 
     private static CommandSample[] OnResources(CommandType type, FormatScenario state)
     {

@@ -13,6 +13,7 @@ internal sealed class FormatScenario : IDisposable
     public static readonly string Work = LocalQueue("work");
     public static readonly string Held = LocalQueue("held");
     public static readonly string Other = LocalQueue("other");
+    public static readonly string Stuck = LocalQueue("stuck");
     public static readonly ReplicatedSettings Settings = new() { Shards = 2, OperationJobsPerEntry = 1 };
 
     /// <summary>A job with every nested record except dependencies.</summary>
@@ -41,6 +42,7 @@ internal sealed class FormatScenario : IDisposable
         Child = Enqueue(Held, Rich with { DependsOn = [On(Parent), On(new JobId(5, new ShardId(1), 5))] })[0];
         Enqueue(Held, new PlainJob { DependsOn = [On(Child)] }, new PlainJob { DependsOn = [On(Child)] });
         Awaiting = Assert.Single(Shard.Store.Messages());
+        FillStuckQueue();
         string moved = LocalQueue("moved");
         Enqueue(moved, [.. Enumerable.Repeat(new PlainJob(), 4)]);
         Shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Move, new ModelFilter { Queue = moved }, to: Other));
@@ -114,6 +116,19 @@ internal sealed class FormatScenario : IDisposable
             .Range(0, 100)
             .Select(i => $"{prefix}{i}")
             .First(name => QueueName.ShardOf(Encoding.UTF8.GetBytes(name), 2).Value == 0);
+
+    /// <summary>Leaves a job with unread messages, a dead job that holds its group, and a successor.</summary>
+    private void FillStuckQueue()
+    {
+        var version = new PlainJob { Key = "version", OnConflict = ConflictChoice.Replace };
+        Shard.Run(CommandType.PutQueue, Bodies.PutQueue(Stuck, false, new SettingsPatch { Limits = [("onDead", "hold")] }.Write));
+        Enqueue(Stuck, new(), new() { Group = "g" }, version);
+        List<LeaseToken> tokens = Shard.Lease(Stuck, maxJobs: 3, leaseMs: 60_000);
+        Shard.Run(CommandType.SendMessage, MessageAndTreeBodies.Send(tokens[0].Job));
+        Shard.Run(CommandType.Ack, Bodies.Ack([tokens[0]]));
+        Shard.Run(CommandType.Nack, Bodies.Nack([tokens[1]], dead: true));
+        Enqueue(Stuck, version);
+    }
 
     private List<JobId> Enqueue(string queue, params PlainJob[] jobs)
     {

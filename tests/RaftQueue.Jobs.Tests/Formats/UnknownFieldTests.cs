@@ -57,6 +57,9 @@ public sealed class UnknownFieldTests
         List<JobDetails> jobs = scenario.Jobs.ConvertAll(id => scenario.Shard.Replica.Snapshot(id)!);
         Assert.Contains(jobs, job => job.Origin is not null);
         Assert.Contains(jobs, job => job.MovedTo is not null);
+        Assert.Contains(jobs, job => job.Predecessor is not null);
+        Assert.Contains(jobs, job => job.HoldsGroup);
+        Assert.Contains(jobs, job => job.UnreadMessages > 0);
         foreach ((JobId id, JobDetails expected) in scenario.Jobs.Zip(jobs))
         {
             byte[] view = Command.Encode((in MessagePackWriter writer) => Assert.True(store.TryWriteJob(id, true, writer)));

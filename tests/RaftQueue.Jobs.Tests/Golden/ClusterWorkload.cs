@@ -54,6 +54,8 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.ExhaustCapacity();
         workload.ExhaustQuotas();
         workload.UseAccessTokens();
+        workload.UseSafeDefaults();
+        workload.Configure(Settings);
         workload.UseLongJobs();
         workload.PatchStates();
         workload.UseMessages();

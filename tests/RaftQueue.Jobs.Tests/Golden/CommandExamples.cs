@@ -75,8 +75,19 @@ internal static class CommandExamples
                 .Concat(OfQuotas())
                 .Concat(OfLongJobs())
                 .Concat(version >= 4 ? OfVersion4() : [])
+                .Concat(version >= 5 ? OfVersion5() : [])
                 .Where(example => example.Type.ExistsIn(version))
                 .SelectMany(example => example.Bodies.Select(body => $"{(ushort)example.Type} {Convert.ToHexStringLower(body)}")),
+        ];
+
+    private static (CommandType Type, byte[][] Bodies)[] OfVersion5() =>
+        [
+            (CommandType.Enqueue, [Bodies.Enqueue("q", true, [new PlainJob()], requiresQueue: true)]),
+            (CommandType.Ack, [ItemBodies.Of(CommandType.Ack, [new(Tokens[0]) { UnlessCancelled = true }])]),
+            (CommandType.Bulk, [Bodies.Bulk(BulkAction.Cancel, new() { HoldsGroup = true })]),
+            (CommandType.Bulk, [Bodies.Bulk(BulkAction.Delete, new() { HasUnreadMessages = true })]),
+            (CommandType.PutQueue, [Bodies.PutQueue("q", false, new SettingsPatch { Limits = [("onDead", "hold")] }.Write)]),
+            (CommandType.Settings, [Bodies.Settings(new ReplicatedSettings { Shards = 2, IsDefaultKeepDeadSet = true })]),
         ];
 
     private static (CommandType Type, byte[][] Bodies)[] OfVersion4() =>

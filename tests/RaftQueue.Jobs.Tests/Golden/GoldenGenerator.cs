@@ -14,6 +14,7 @@ public sealed class GoldenGenerator
 
     private const int ModelRuns = 20;
     private const int ContentionRuns = 6;
+    private const int DefaultsRuns = 8;
     private const int UpgradedModelRuns = 2;
     private const int StepsPerModelRun = 250;
 
@@ -32,7 +33,8 @@ public sealed class GoldenGenerator
         int[] middle = [];
         ClusterWorkload.Run(cluster, atMiddle: () => middle = cluster.PadLogs(IntervalHashes.EntriesPerInterval));
         List<List<byte[]>> logs = [.. cluster.Logs];
-        logs.AddRange(Enumerable.Range(0, ModelRuns).Select(seed => RecordModelRun(seed, version, version)));
+        logs.AddRange(Enumerable.Range(0, ModelRuns).Select(seed => RecordModelRun(StepsOf(seed), version, version)));
+        logs.AddRange(Enumerable.Range(0, DefaultsRuns).Select(seed => RecordModelRun(DefaultsStepsOf(seed), version, version)));
         logs.AddRange(Enumerable.Range(0, ContentionRuns).Select(seed => RecordContention(seed, version)));
         if (version > ClusterVersions.Oldest)
         {
@@ -40,7 +42,11 @@ public sealed class GoldenGenerator
             using var upgraded = new RecordedCluster(previous);
             ClusterWorkload.RunUpgrade(upgraded, version);
             logs.AddRange(upgraded.Logs);
-            logs.AddRange(Enumerable.Range(ModelRuns, UpgradedModelRuns).Select(seed => RecordModelRun(seed, previous, version)));
+            foreach (int seed in Enumerable.Range(ModelRuns, UpgradedModelRuns))
+                logs.AddRange(
+                    RecordModelRun(StepsOf(seed), previous, version),
+                    RecordModelRun(DefaultsStepsOf(seed), previous, version)
+                );
         }
 
         files.WriteCompressed(LogsName, [.. logs.SelectMany(log => log).SelectMany(entry => entry)]);
@@ -49,8 +55,9 @@ public sealed class GoldenGenerator
             files.WriteCompressed(GoldenFiles.CheckpointName(shard), CheckpointAfter(logs[shard][..middle[shard]]));
     }
 
-    /// <summary>Records a run of the model-based test, which is raised to another cluster version about halfway.</summary>
-    private static List<byte[]> RecordModelRun(int seed, byte firstVersion, byte lastVersion)
+    private static List<RawStep> DefaultsStepsOf(int seed) => DefaultsModelTests.StepsOf(seed, StepsPerModelRun);
+
+    private static List<RawStep> StepsOf(int seed)
     {
         var choices = new Choices(seed);
         List<RawStep> steps = [];
@@ -59,10 +66,16 @@ public sealed class GoldenGenerator
             int laterMs = choices.OneIn(20) ? choices.Below(4000) : choices.Of(0, choices.Below(200));
             // The first step's seed selects the features of the run.
             int stepSeed = i == 0 ? seed : choices.Below(int.MaxValue);
-            int verb = choices.OneIn(3) ? choices.Below(8) : choices.Below(ModelRun.MaxVerb + 1);
+            int verb = choices.OneIn(3) ? choices.Below(8) : choices.Below(ModelRun.FirstDefaultsVerb);
             steps.Add(new RawStep(verb, laterMs, choices.OneIn(4), stepSeed));
         }
 
+        return steps;
+    }
+
+    /// <summary>Records a run of the model-based test, which is raised to another cluster version on the way.</summary>
+    private static List<byte[]> RecordModelRun(List<RawStep> steps, byte firstVersion, byte lastVersion)
+    {
         List<byte[]> log = [];
         ModelRun.Check(steps, localPages: 0, followerPages: 0, (index, timestampMs, commands) =>
         {

@@ -2,6 +2,7 @@ using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Primitives;
 using RaftQueue.TestKit;
+using static RaftQueue.Jobs.Tests.Model.LongJobModelTests;
 
 namespace RaftQueue.Jobs.Tests.Model;
 
@@ -10,7 +11,33 @@ public sealed class DefaultsModelTests
 {
     private const int StepsPerRun = 70;
 
-    private static readonly string[] Combinations = [];
+    private static readonly string[] Combinations =
+    [
+        "successors of a leased holder",
+        .. Each("successors that {0}", "were unblocked", "were unblocked in a group", "a retry blocked again"),
+        "keys that returned to an earlier version",
+        .. Each(
+            "retries {0}",
+            "without their key",
+            "that took the key of an earlier version",
+            "after a later version had started"
+        ),
+        .. Each("reschedules that {0}", "gave way to a successor", "took their key again"),
+        "outdated versions that a bulk retry skipped",
+        .. Each("messages {0}", "for the predecessor of a holder", "that were awaited"),
+        "unread messages that a change deleted",
+        "acks that yielded to a cancellation",
+        .. Each("jobs kept indefinitely as {0}", "Dead", "Dead of a dependency", "Succeeded"),
+        .. Each("kept jobs {0}", "whose dependency changed", "removed for lack of space"),
+        .. Each("jobs {0} that stayed out of the dead letter queue", "that held a group", "with a resume state"),
+        .. Each("held groups that a {0} released", "cancel", "setting"),
+        .. Each("held groups whose retried job {0} its slot", "kept", "gave up"),
+        "groups held by the member of an ordered batch",
+        "jobs that lost their slot to an earlier job",
+        .. Each("changes that {0}", "only reformatted a payload", "would have cleared a resume state"),
+        "copies with a schedule",
+        "jobs of different types with one key",
+    ];
 
     /// <summary>The seeds are fixed, so that the test can require that every combination was reached.</summary>
     [Fact]
@@ -43,14 +70,15 @@ public sealed class DefaultsModelTests
         return steps;
     }
 
-    internal static ModelCoverage Check(int run)
+    private static ModelCoverage Check(int run)
     {
         long upgradeIndex = run % 4 == 3 ? StepsPerRun / 2 : 0;
         return ModelRun.Check(
             StepsOf(run, StepsPerRun),
             localPages: 0,
             followerPages: 0,
-            (index, atMs, commands) => Entries.Build(index, atMs, commands, index < upgradeIndex ? (byte)4 : ClusterVersions.Newest),
+            (index, atMs, commands) =>
+                Entries.Build(index, atMs, commands, index < upgradeIndex ? (byte)4 : ClusterVersions.Newest),
             checkReads: false
         );
     }

@@ -65,7 +65,7 @@ public sealed class LongJobModelTests
         Assert.DoesNotContain(Combinations, combination => coverage[combination] == 0);
     }
 
-    private static IEnumerable<string> Each(string pattern, params string[] values) =>
+    internal static IEnumerable<string> Each(string pattern, params string[] values) =>
         values.Select(value => pattern.Replace("{0}", value, StringComparison.Ordinal));
 
     private static List<RawStep> StepsOf(int run)

@@ -39,7 +39,10 @@ public sealed partial class ModelRun
                 continue;
             Assert.Equal(job.Log.Dropped, log.Dropped);
             Assert.Equal(job.Log.Lines, log.Lines);
-            Assert.Equal(job.Mailbox.Messages.Select(message => message with { Key = null }), _local.Messages(_ids[job.Sequence]));
+            Assert.Equal(
+                job.Mailbox.Messages.Select(message => message with { Key = null }),
+                _local.Messages(_ids[job.Sequence])
+            );
         }
 
         foreach (string name in QueueNames)

@@ -69,6 +69,8 @@ public sealed partial class ModelRun
 
     private void EnqueueVersions(Choices choices)
     {
+        if (choices.OneIn(12))
+            EnqueueBySchedule(choices);
         List<PlainJob> jobs = [];
         for (int i = 1 + choices.Below(3); i > 0; i--)
             jobs.Add(choices.OneIn(3) ? WithDependencies(Version(choices), choices, jobs.Count) : Version(choices));
@@ -78,10 +80,21 @@ public sealed partial class ModelRun
         );
     }
 
+    private void EnqueueBySchedule(Choices choices)
+    {
+        PlainSchedule schedule = ScheduleOf(choices) with { Queue = OwnQueue, Job = Version(choices) };
+        Add(CommandType.PutSchedule, Bodies.PutSchedule("s", schedule), () => _model.PutSchedule("s", schedule));
+        Add(CommandType.RunSchedule, Bodies.Schedule("s"), () => _model.RunSchedule("s"));
+    }
+
     /// <summary>Leases jobs, enqueues others meanwhile, and ends some leases.</summary>
     private void RunVersions(Choices choices)
     {
-        (string[] queues, int max, string[]? types) = ([BusyQueue(choices)], choices.Of(1, 2, 5), choices.Of<string[]?>(["*"], null));
+        (string[] queues, int max, string[]? types) = (
+            [BusyQueue(choices)],
+            choices.Of(1, 2, 5),
+            choices.Of<string[]?>(["*"], null)
+        );
         long pullAhead = choices.OneIn(5) ? 1_000 : 0;
         Add(CommandType.Lease, Bodies.Lease(queues, max, 600, "w1", pullAhead, orderedBatchTypes: types), () =>
             _model.Lease(queues, max, 600, "w1", pullAhead, null, 0, types)
@@ -117,10 +130,16 @@ public sealed partial class ModelRun
                 break;
             case 3:
                 PlainJob child = choices.OneIn(2) ? Version(choices) : new PlainJob { MaxAttempts = 1 };
-                Call(CommandType.Release, [item with { FollowUps = [new(OwnQueue, child)], DependsOn = [new() { EarlierJob = 0 }] }]);
+                Call(
+                    CommandType.Release,
+                    [item with { FollowUps = [new(OwnQueue, child)], DependsOn = [new() { EarlierJob = 0 }] }]
+                );
                 break;
             default:
-                Call(CommandType.Nack, [item with { Dead = !choices.OneIn(3), Resume = choices.OneIn(4) ? Resume(choices) : null }]);
+                Call(
+                    CommandType.Nack,
+                    [item with { Dead = !choices.OneIn(3), Resume = choices.OneIn(4) ? Resume(choices) : null }]
+                );
                 break;
         }
     }
@@ -134,6 +153,12 @@ public sealed partial class ModelRun
         if (job is null)
             return;
         JobId id = _ids[job.Sequence];
+        if (job.UnreadMessages > 0 && choices.OneIn(2))
+        {
+            ChooseMessages(job, choices);
+            return;
+        }
+
         switch (choices.Below(10))
         {
             case < 4:
@@ -143,9 +168,12 @@ public sealed partial class ModelRun
                 Add(CommandType.Cancel, Bodies.CancelOrRetry(id), () => _model.Cancel(id.Sequence, null));
                 break;
             case 5:
-                var edited = new PlainJob { Payload = Version(choices).Payload };
+                string? reformatted = job.PayloadKind == PayloadKind.Json ? $" {job.Payload}" : null;
+                var edited = new PlainJob { Payload = choices.Of(reformatted, Version(choices).Payload) };
                 ChangedFields fields = ChangedFields.Payload | (choices.OneIn(3) ? ChangedFields.ResumeState : 0);
-                Add(CommandType.Change, Bodies.Change(id, fields, edited), () => _model.Change(id.Sequence, null, fields, edited));
+                Add(CommandType.Change, Bodies.Change(id, fields, edited), () =>
+                    _model.Change(id.Sequence, null, fields, edited)
+                );
                 break;
             case 6:
                 Steer(job, choices);

@@ -50,12 +50,12 @@ public sealed partial class ModelRun
                 ),
             };
         if (choices.OneIn(6))
-            return new Dependency
-            {
-                Sequence = 1 + (ulong)choices.Below(5),
-                Slot = 1 + choices.Below(5),
-                Shard = OtherShard.Value,
-            };
+        {
+            // A job has one slot, so two different ids never share a sequence number.
+            int number = 1 + choices.Below(5);
+            return Bodies.DependencyOn(new JobId((ulong)number, OtherShard, number));
+        }
+
         JobId id = AnyJob(choices);
         // Usually pick an existing job, because an unknown dependency rejects the whole enqueue.
         for (int i = choices.OneIn(12) ? 0 : 20; i > 0 && _model.Find(id.Sequence) is null; i--)

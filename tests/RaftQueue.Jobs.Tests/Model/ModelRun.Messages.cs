@@ -7,7 +7,8 @@ namespace RaftQueue.Jobs.Tests.Model;
 /// <summary>Generates messages to jobs, the calls that await, read and drop them, and the choices that concern them.</summary>
 public sealed partial class ModelRun
 {
-    private static ModelMailbox.Position AnyPosition(Choices choices) => new(choices.Of("paid", "paid", "sent"), choices.Of(0, 0, 1, 2));
+    private static ModelMailbox.Position AnyPosition(Choices choices) =>
+        new(choices.Of("paid", "paid", "sent"), choices.Of(0, 0, 1, 2));
 
     private void UseMessages(Choices choices)
     {
@@ -37,8 +38,8 @@ public sealed partial class ModelRun
 
         for (int i = choices.Below(3); i > 0; i--)
             SendMessage(choices.OneIn(3) ? AnyJob(choices) : item.Token.Job, choices);
-        if (choices.OneIn(2))
-            ChooseMessages(choices);
+        if (choices.OneIn(2) && JobWhere(choices, job => job.Mailbox.IsInUse) is { } recipient)
+            ChooseMessages(recipient, choices);
     }
 
     /// <summary>Sends a message to a job, or to whichever job receives those for its unique key.</summary>
@@ -50,16 +51,19 @@ public sealed partial class ModelRun
         Add(CommandType.SendMessage, Command.Encode(message.Write), () => _model.SendMessage(message));
     }
 
-    private void ChooseMessages(Choices choices)
+    private void ChooseMessages(ModelJob job, Choices choices)
     {
-        if (JobWhere(choices, job => job.Mailbox.IsInUse) is not { } job)
-            return;
         (JobId id, MessageChoice choice) = (_ids[job.Sequence], choices.Of(Enum.GetValues<MessageChoice>()));
         if (choices.OneIn(3))
             Steer(job, choices);
         else if (choices.OneIn(2))
             Add(CommandType.Retry, Bodies.Retry(id, choice), () => _model.Retry(id.Sequence, null, messages: choice));
         else
-            Change(id, choices.Of(ChangedFields.Payload, ChangedFields.Payload | ChangedFields.ResumeState, ChangedFields.Tags), choices, choice);
+            Change(
+                id,
+                choices.Of(ChangedFields.Payload, ChangedFields.Payload | ChangedFields.ResumeState, ChangedFields.Tags),
+                choices,
+                choice
+            );
     }
 }

@@ -452,6 +452,7 @@ public sealed partial class ModelRun : IDisposable
             _pending.Count == 0
             || _pending[^1].Command.Type
                 is CommandType.Lease
+                    or CommandType.Settings
                     or CommandType.Tick
                     or CommandType.ScheduleTimes
                     or CommandType.SyncQuotas

@@ -19,7 +19,13 @@ public static class Bodies
         Command.Encode(
             (in MessagePackWriter writer) =>
             {
-                RecordWriter record = EnqueueCommand.WriteStart(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue), single, jobs.Count);
+                RecordWriter record = EnqueueCommand.WriteStart(
+                    writer,
+                    Envelope(idempotency),
+                    Encoding.UTF8.GetBytes(queue),
+                    single,
+                    jobs.Count
+                );
                 foreach (PlainJob job in jobs)
                     job.Write(writer);
                 EnqueueCommand.WriteEnd(writer, record, requiresQueue);

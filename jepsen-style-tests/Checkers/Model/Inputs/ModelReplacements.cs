@@ -41,7 +41,11 @@ internal sealed class ModelReplacements(
             (string queue, PlainJob job) = one;
             ModelKey? key = keyOf(one);
             Holder? holder = null;
-            if (key is not null && !holders.TryGetValue((queue, key.Text, key.Type), out holder) && holderOf(queue, key) is { } stored)
+            if (
+                key is not null
+                && !holders.TryGetValue((queue, key.Text, key.Type), out holder)
+                && holderOf(queue, key) is { } stored
+            )
                 holder = holders[(queue, key.Text, key.Type)] = Holder.Of(stored);
             if (holder?.Job is { } running && lines.Succeeds(job, running))
                 holder = null;

@@ -10,7 +10,10 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
-        ModelJob? holder = sent.Queue is not null && Queue(sent.Queue) is { } queue ? Lines.RecipientOf(queue, sent.UniqueKey!, sent.Name) : null;
+        ModelJob? holder =
+            sent.Queue is not null && Queue(sent.Queue) is { } queue
+                ? Lines.RecipientOf(queue, sent.UniqueKey!, sent.Name)
+                : null;
         ulong sequence = holder?.Sequence ?? sent.To.Sequence;
         if (IsForbidden(sequence))
             return Forbidden();

@@ -78,7 +78,9 @@ public sealed partial class JobModel
             return null;
         if (queue is not null && Holder(queue, key) is { } holder)
             return holder.Spec;
-        return newKeys.TryAdd((followUp.Queue, key.Text, key.Type), followUp.Job) ? null : newKeys[(followUp.Queue, key.Text, key.Type)];
+        return newKeys.TryAdd((followUp.Queue, key.Text, key.Type), followUp.Job)
+            ? null
+            : newKeys[(followUp.Queue, key.Text, key.Type)];
     }
 
     /// <summary>

@@ -24,10 +24,18 @@ internal sealed class ModelLines(JobModel model)
 
     public bool IsVersion(PlainJob spec) =>
         model.Gates.RunsLatestVersionLast
-        && spec is { OnConflict: ConflictChoice.Replace, Until: not UniqueUntil.Window, IsExternal: false, IsDead: false, StoredAs: null };
+        && spec
+            is {
+                OnConflict: ConflictChoice.Replace,
+                Until: not UniqueUntil.Window,
+                IsExternal: false,
+                IsDead: false,
+                StoredAs: null
+            };
 
     /// <summary>Returns whether a new job takes the key of a running holder, instead of being its duplicate.</summary>
-    public bool Succeeds(PlainJob spec, ModelJob holder) => IsVersion(spec) && holder is { State: JobState.Leased, WindowEnd: null };
+    public bool Succeeds(PlainJob spec, ModelJob holder) =>
+        IsVersion(spec) && holder is { State: JobState.Leased, WindowEnd: null };
 
     /// <summary>Returns whether a follow-up would wait for a former holder of its key, which might be its own parent.</summary>
     public bool WouldWait(ModelFollowUp followUp) =>
@@ -49,11 +57,18 @@ internal sealed class ModelLines(JobModel model)
 
         if (FormerHolders(job.Queue, job.Key).LastOrDefault() is { HoldsKeyUntilLeased: false } newest && TryTakeFreeKey(newest))
             model.Coverage.Add("keys that returned to an earlier version");
-        foreach (ModelJob next in job.Queue.JobsWith(job.Key).Where(other => other.AwaitsPredecessor && PredecessorOf(other) is null).ToList())
+        foreach (
+            ModelJob next in job
+                .Queue.JobsWith(job.Key)
+                .Where(other => other.AwaitsPredecessor && PredecessorOf(other) is null)
+                .ToList()
+        )
         {
             next.KeepsPlace |= next.RunAt <= model.Now && next.Group is not null;
             model.Unblock(next);
-            model.Coverage.Add(next.Group is null ? "successors that were unblocked" : "successors that were unblocked in a group");
+            model.Coverage.Add(
+                next.Group is null ? "successors that were unblocked" : "successors that were unblocked in a group"
+            );
         }
     }
 

@@ -15,7 +15,8 @@ internal sealed class ModelPlaces(JobModel model)
             return false;
         model.Coverage.Add(job.KeptPosition == 0 ? "held groups" : "groups held by the member of an ordered batch");
         (job.KeptPosition, job.GroupDepartures) = (0, job.GroupDepartures + 1);
-        job.HasKeptSlotForWait |= reason == JobReason.Dependency && job is { EndedBy: "release", Queue.Settings.GroupConcurrency: 1 };
+        job.HasKeptSlotForWait |=
+            reason == JobReason.Dependency && job is { EndedBy: "release", Queue.Settings.GroupConcurrency: 1 };
         return true;
     }
 
@@ -40,7 +41,11 @@ internal sealed class ModelPlaces(JobModel model)
         if (!job.HasGroupSlot)
             return;
         bool givesUpSlot =
-            (model.Groups.NextWith(job) is { } next && next.Sequence < job.Sequence && (next.KeepsPlace || next.KeptPosition != 0))
+            (
+                model.Groups.NextWith(job) is { } next
+                && next.Sequence < job.Sequence
+                && (next.KeepsPlace || next.KeptPosition != 0)
+            )
             || job.Queue.GroupSlots[job.Group!] > job.Queue.Settings.GroupConcurrency
             || (job.AwaitsDependencies && !job.HoldsGroupForWait);
         if (givesUpSlot)

@@ -89,7 +89,8 @@ internal sealed class ModelReservations(JobModel model)
                 .Job.AllLimits.Except(queue.LostLimits)
                 .Any(other => !Limits.HasPermit(other, claim.Job));
             bool anyRivalCounts = model.Gates.ReservesAgainstAllRivals && (queue.IsNomineeOvertaken || !waitsForEarlierJobs);
-            bool needsFewer = !model.Gates.TreatsAllRivalsAlike && Limits.PermitsOf(job).Length < Limits.PermitsOf(claim.Job).Length;
+            bool needsFewer =
+                !model.Gates.TreatsAllRivalsAlike && Limits.PermitsOf(job).Length < Limits.PermitsOf(claim.Job).Length;
             queue.IsOvertakenByFewerLimits |= needsFewer;
             if (!anyRivalCounts && !needsFewer)
                 continue;

@@ -25,7 +25,8 @@ internal sealed class ModelRetention(JobModel model)
     }
 
     /// <summary>Returns the time for a finished job that is moved or cancelled.</summary>
-    public long TimeAfterAttention(ModelJob job) => job.IsKeptIndefinitely ? model.Now + Settings.DefaultKeepDeadMs : job.RemoveAt;
+    public long TimeAfterAttention(ModelJob job) =>
+        job.IsKeptIndefinitely ? model.Now + Settings.DefaultKeepDeadMs : job.RemoveAt;
 
     /// <summary>Removes or keeps a job whose time has come.</summary>
     public void End(ModelJob job)
@@ -78,6 +79,7 @@ internal sealed class ModelRetention(JobModel model)
         if (job is { State: JobState.Dead, Reason: JobReason.Dependency })
             return job.Unmet.ContainsValue(DependencyStatus.Failed) && !job.Unmet.ContainsValue(DependencyStatus.Lost);
         bool hasFailed = job is { State: JobState.Dead, Reason: JobReason.Attempts or JobReason.Nacked or JobReason.None };
-        return (hasFailed || job.UnreadMessages > 0) && Settings is { IsDefaultKeepDeadSet: false, DefaultKeepDeadMs: BuiltInKeepDeadMs };
+        return (hasFailed || job.UnreadMessages > 0)
+            && Settings is { IsDefaultKeepDeadSet: false, DefaultKeepDeadMs: BuiltInKeepDeadMs };
     }
 }

@@ -38,6 +38,14 @@ public sealed class ModelCoverage
             Add($"{what} after a waiting release");
     }
 
+    internal void AddNewJob(ModelJob job)
+    {
+        if (job.Spec.Schedule is not null)
+            Add("copies with a schedule");
+        if (job.HoldsKey && job.Queue.JobsWith(job.Key).Any(other => other.HoldsKey && other != job))
+            Add("jobs of different types with one key");
+    }
+
     internal void AddPrefetch(ModelJob job)
     {
         Add("prefetch");

@@ -29,8 +29,11 @@ internal sealed record ModelKey(string Text, bool ComparesType = false, string? 
     /// <summary>Returns the key that a retry needs. The job does not record whether its key was derived.</summary>
     public static ModelKey ForRetry(ModelJob job, VersionGates gates)
     {
-        bool looksDerived = job.Key is ['[', .., ']'] || (job.Key!.Length == 71 && job.Key.StartsWith("sha256:", StringComparison.Ordinal));
-        return gates.DerivesKeysByType && job.Queue.Settings.UniqueBy && looksDerived ? new(job.Key!, true, job.Spec.Type) : new(job.Key!);
+        bool looksDerived =
+            job.Key is ['[', .., ']'] || (job.Key!.Length == 71 && job.Key.StartsWith("sha256:", StringComparison.Ordinal));
+        return gates.DerivesKeysByType && job.Queue.Settings.UniqueBy && looksDerived
+            ? new(job.Key!, true, job.Spec.Type)
+            : new(job.Key!);
     }
 
     /// <summary>Returns a payload without whitespace if it is JSON. This matches the store for strings of letters and digits.</summary>

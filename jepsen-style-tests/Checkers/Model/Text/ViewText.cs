@@ -137,7 +137,8 @@ public static class ViewText
     internal static string GroupBlocked(long? sinceMs) => sinceMs is null ? "" : $" blocked by a group since {sinceMs}";
 
     internal static string Attention(long heldGroups, long jobsWithUnreadMessages) =>
-        (heldGroups > 0 ? $" held groups {heldGroups}" : "") + (jobsWithUnreadMessages > 0 ? $" unread {jobsWithUnreadMessages}" : "");
+        (heldGroups > 0 ? $" held groups {heldGroups}" : "")
+        + (jobsWithUnreadMessages > 0 ? $" unread {jobsWithUnreadMessages}" : "");
 
     internal static string HeldBy(IEnumerable<(string Limit, long Jobs)> rows) =>
         string.Join(',', rows.Select(row => $"{row.Limit}={row.Jobs}")) is { Length: > 0 } text ? $" held by {text}" : "";

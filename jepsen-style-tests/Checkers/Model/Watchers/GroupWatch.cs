@@ -57,17 +57,12 @@ public static class GroupWatch
         if (HasStarted(job))
             return null; // checked at its first lease; it has occupied a slot of the group since then
         long dueMs = job.JoinedGroupEarlyAt ?? Math.Min(job.DueInGroupAt, nowMs + 1);
-        List<ulong> ahead =
-        [
-            .. group
-                .Where(other => other != job && (HasStarted(other) || (!job.KeepsPlace && other is { AwaitsDependencies: false, AwaitsPredecessor: false } && other.DueInGroupAt < dueMs)))
-                .Select(other => other.Sequence),
-        ];
+        List<ulong> ahead = [.. group.Where(other => other != job && IsAhead(other, job, dueMs)).Select(other => other.Sequence)];
 
         // Use the highest groupConcurrency since the job became due, because lowering the setting does not affect a job that was
-        // already allowed to start.
+        // already allowed to start. A job that returns to its place can take the slot of such a job.
         long limit = job
-            .Queue.FormerGroupConcurrency.Where(former => former.UntilMs >= dueMs)
+            .Queue.FormerGroupConcurrency.Where(former => former.UntilMs >= dueMs || job.KeepsPlace)
             .Select(former => former.Value)
             .Append(job.Queue.Settings.GroupConcurrency)
             .Max();
@@ -76,6 +71,11 @@ public static class GroupWatch
             : $"job {job.Sequence} of group {job.Group} starts with jobs {string.Join(' ', ahead)} ahead of it, "
                 + $"but only {limit} may run concurrently";
     }
+
+    private static bool IsAhead(ModelJob other, ModelJob job, long dueMs) =>
+        job.KeepsPlace
+            ? HasStarted(other) && other is not { State: JobState.Blocked, AwaitsDependencies: false }
+            : !other.AwaitsPredecessor && (HasStarted(other) || (!other.AwaitsDependencies && other.DueInGroupAt < dueMs));
 
     private static bool HasStarted(ModelJob job) =>
         job is { Attempt: > 0, HasYieldedSlot: false }

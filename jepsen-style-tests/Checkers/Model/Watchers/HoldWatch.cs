@@ -6,7 +6,8 @@ namespace RaftQueue.Checkers.Model;
 /// No job of a held group starts. With <c>"onDead": "hold"</c>, a job that dies while it is ready, leased or retrying counts
 /// against its group's concurrency until a client retries, cancels, deletes or moves it, or changes that setting.
 /// </summary>
-internal sealed class HoldWatch(JobModel model, Action<string> report, bool ignoresVersion) : PromiseWatch(model, report, ignoresVersion)
+internal sealed class HoldWatch(JobModel model, Action<string> report, bool ignoresVersion)
+    : PromiseWatch(model, report, ignoresVersion)
 {
     private readonly HashSet<ModelJob> _admitted = [];
     private readonly HashSet<ModelJob> _holding = [];

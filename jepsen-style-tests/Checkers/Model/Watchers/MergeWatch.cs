@@ -6,7 +6,8 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>
 /// <c>uniqueBy</c> merges only jobs of one type whose fields exist and are equal, or else whose whole payloads are equal.
 /// </summary>
-internal sealed class MergeWatch(JobModel model, Action<string> report, bool ignoresVersion) : PromiseWatch(model, report, ignoresVersion)
+internal sealed class MergeWatch(JobModel model, Action<string> report, bool ignoresVersion)
+    : PromiseWatch(model, report, ignoresVersion)
 {
     // The jobs whose keys were derived before the promise applied, when a missing field counted as null.
     private readonly HashSet<ModelJob> _earlier = [];

@@ -3,9 +3,11 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>No job is stranded: after every entry, a job that is blocked by its predecessor has an unfinished one.</summary>
-internal sealed class PredecessorWatch(JobModel model, Action<string> report, bool ignoresVersion) : PromiseWatch(model, report, ignoresVersion)
+internal sealed class PredecessorWatch(JobModel model, Action<string> report, bool ignoresVersion)
+    : PromiseWatch(model, report, ignoresVersion)
 {
     private readonly HashSet<ModelJob> _unfinished = [];
+    private readonly HashSet<ModelJob> _blocked = [];
 
     private protected override void Attach()
     {
@@ -15,17 +17,21 @@ internal sealed class PredecessorWatch(JobModel model, Action<string> report, bo
                 _unfinished.Add(job);
             else
                 _unfinished.Remove(job);
+            if (job is { State: JobState.Blocked, Reason: JobReason.Predecessor })
+                _blocked.Add(job);
+            else
+                _blocked.Remove(job);
         };
         Model.EntryEnded += () =>
         {
-            foreach (ModelJob job in _unfinished.Where(job => job is { State: JobState.Blocked, Reason: JobReason.Predecessor }))
-            {
-                if (!_unfinished.Any(other => Precedes(other, job)))
-                    Report($"job {job.Sequence} waits for a predecessor, but no earlier job with the key {job.Key} can run");
-            }
+            foreach (ModelJob job in _blocked.Where(job => !_unfinished.Any(other => Precedes(other, job))))
+                Report($"job {job.Sequence} waits for a predecessor, but no earlier job with the key {job.Key} can run");
         };
     }
 
     private static bool Precedes(ModelJob other, ModelJob job) =>
-        other.Sequence < job.Sequence && (other.Queue, other.Key) == (job.Queue, job.Key) && !other.IsExternal;
+        other.Sequence < job.Sequence
+        && (other.Queue, other.Key) == (job.Queue, job.Key)
+        && !other.IsExternal
+        && !other.State.IsFinished();
 }

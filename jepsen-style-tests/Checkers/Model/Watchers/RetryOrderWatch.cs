@@ -4,7 +4,8 @@ namespace RaftQueue.Checkers.Model;
 
 /// <summary>A retried dead job starts before the later jobs of its group that had not started.</summary>
 /// <remarks>The promise covers the time in which the job waits only for its group. Giving it a later time ends it.</remarks>
-internal sealed class RetryOrderWatch(JobModel model, Action<string> report, bool ignoresVersion) : PromiseWatch(model, report, ignoresVersion)
+internal sealed class RetryOrderWatch(JobModel model, Action<string> report, bool ignoresVersion)
+    : PromiseWatch(model, report, ignoresVersion)
 {
     private readonly HashSet<ModelJob> _dead = [];
     private readonly HashSet<ModelJob> _retried = [];

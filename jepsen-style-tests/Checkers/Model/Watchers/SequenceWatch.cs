@@ -20,7 +20,11 @@ internal sealed class SequenceWatch
     /// <param name="group">The group's unfinished jobs.</param>
     public string? OnLease(ModelJob job, IEnumerable<ModelJob> group, object request)
     {
-        long rank = HasRank(job) ? _leases[job].Rank : ++_lastRank;
+        // A job that returns to its place goes before the members that wait.
+        long rank =
+            HasRank(job) ? _leases[job].Rank
+            : job.KeepsPlace ? -++_lastRank
+            : ++_lastRank;
         _leases[job] = (rank, job.GroupDepartures, request);
         if (job.Queue.Settings.GroupConcurrency > 1 || job.Queue.FormerGroupConcurrency.Exists(former => former.Value > 1))
             return null;

@@ -26,7 +26,10 @@ public static class UniqueWatch
             jobs.RemoveWhere(one => !Holds(one, model.Now));
             if (!jobs.Contains(job) || succeeded.Contains(job))
                 return;
-            if (jobs.FirstOrDefault(one => one != job && !succeeded.Contains(one) && !MayShare(job, one, model.Gates)) is { } other)
+            if (
+                jobs.FirstOrDefault(one => one != job && !succeeded.Contains(one) && !MayShare(job, one, model.Gates)) is
+                { } other
+            )
                 report(
                     $"at {model.Index}, jobs {other.Sequence} and {job.Sequence} of {job.Queue.Name} both hold the key {job.Key}"
                 );
@@ -38,7 +41,9 @@ public static class UniqueWatch
 
     /// <summary>Jobs of different types do not compete for a derived key.</summary>
     private static bool MayShare(ModelJob job, ModelJob other, VersionGates gates) =>
-        gates.DerivesKeysByType && job.Key is ['[' or 's', ..] && (job.Spec.Type != other.Spec.Type || job.ReplacedAt.Count + other.ReplacedAt.Count > 0);
+        gates.DerivesKeysByType
+        && job.Key is ['[' or 's', ..]
+        && (job.Spec.Type != other.Spec.Type || job.ReplacedAt.Count + other.ReplacedAt.Count > 0);
 
     /// <summary>
     /// Returns whether the job holds its unique key, which makes other jobs with that key duplicates. The copy of a dead-lettered

@@ -4,12 +4,14 @@ namespace RaftQueue.Checkers.Model;
 
 /// <summary>The last version that was confirmed is the last that starts, and two versions never run together.</summary>
 /// <remarks>
-/// A version is a job with <c>onConflict: replace</c>. Windows and events have other rules. Retrying a job after a later version
-/// has finished is a request to run it again.
+/// A version is a job with <c>onConflict: replace</c>. Windows and events have other rules, and so has a derived key that jobs of
+/// several types have held at once. An earlier version may start if the later one is to run again, or if a client retried it.
 /// </remarks>
-internal sealed class VersionWatch(JobModel model, Action<string> report, bool ignoresVersion) : PromiseWatch(model, report, ignoresVersion)
+internal sealed class VersionWatch(JobModel model, Action<string> report, bool ignoresVersion)
+    : PromiseWatch(model, report, ignoresVersion)
 {
     private readonly Dictionary<(ModelQueue Queue, string Key), Dictionary<ModelJob, Content>> _contents = [];
+    private readonly HashSet<(ModelQueue Queue, string Key)> _sharedByTypes = [];
     private long _clock;
 
     private protected override void Attach()
@@ -18,6 +20,7 @@ internal sealed class VersionWatch(JobModel model, Action<string> report, bool i
         Model.Changed += OnChanged;
         Model.Granted += OnStarted;
         Model.Resumed += OnStarted;
+        Model.LeaseEnded += (job, by) => ContentsWith(job)?.GetValueOrDefault(job)?.HasStarted &= by != "reschedule";
     }
 
     private void OnEnqueued(PlainJob spec, ModelJob job, bool wasStored)
@@ -25,22 +28,35 @@ internal sealed class VersionWatch(JobModel model, Action<string> report, bool i
         if (job is not { Key: not null, WindowEnd: null, IsExternal: false })
             return;
         bool isVersion =
-            IsActive && spec is { OnConflict: ConflictChoice.Replace, Until: not UniqueUntil.Window, IsDead: false, IsExternal: false, StoredAs: null };
+            IsActive
+            && spec
+                is {
+                    OnConflict: ConflictChoice.Replace,
+                    Until: not UniqueUntil.Window,
+                    IsDead: false,
+                    IsExternal: false,
+                    StoredAs: null
+                };
         if (isVersion && !wasStored)
             Report($"a version with the key {job.Key} was confirmed, but was dropped because of job {job.Sequence}");
         if (!wasStored)
             return;
         _contents.TryAdd((job.Queue, job.Key), []);
-        _contents[(job.Queue, job.Key)][job] = new Content(++_clock, isVersion) { FinishedAt = job.State.IsFinished() ? _clock : null };
+        _contents[(job.Queue, job.Key)][job] = new Content(++_clock, isVersion)
+        {
+            FinishedAt = job.State.IsFinished() ? _clock : null,
+        };
     }
 
     private void OnChanged(ModelJob job)
     {
+        if (job.HoldsKey && job.Queue.JobsWith(job.Key).Count(other => other.HoldsKey) > 1)
+            _sharedByTypes.Add((job.Queue, job.Key!));
         if (ContentsWith(job)?.GetValueOrDefault(job) is not { } own || job.State.IsFinished() == own.FinishedAt is not null)
             return;
         own.FinishedAt = job.State.IsFinished() ? ++_clock : null;
         if (own.FinishedAt is null)
-            own.RetriedAt = ++_clock;
+            (own.RetriedAt, own.HasStarted) = (++_clock, false);
     }
 
     private void OnStarted(ModelJob job)
@@ -55,13 +71,19 @@ internal sealed class VersionWatch(JobModel model, Action<string> report, bool i
                 continue;
             if (other.State == JobState.Leased)
                 Report($"jobs {other.Sequence} and {job.Sequence} run two versions of {job.Key} together");
-            else if (later == content && content.HasStarted && !(content.FinishedAt < own.RetriedAt || content.RetriedAt > 0))
+            else if (later == content && content.HasStarted && !WasRequested(job, own, other, content))
                 Report($"job {job.Sequence} starts after job {other.Sequence}, which has a later version of {job.Key}");
         }
     }
 
+    /// <summary>A retry must not go before a later version that is unfinished. It waits for one that is in an older job.</summary>
+    private static bool WasRequested(ModelJob job, Content own, ModelJob other, Content later) =>
+        later.FinishedAt < own.RetriedAt || (other.Sequence < job.Sequence && later.ConfirmedAt < own.RetriedAt);
+
     private Dictionary<ModelJob, Content>? ContentsWith(ModelJob job) =>
-        job.Key is null ? null : _contents.GetValueOrDefault((job.Queue, job.Key));
+        job.Key is null || _sharedByTypes.Contains((job.Queue, job.Key))
+            ? null
+            : _contents.GetValueOrDefault((job.Queue, job.Key));
 
     /// <summary>What an enqueue last stored in a job. The times only order the events that this watch has seen.</summary>
     private sealed record Content(long ConfirmedAt, bool IsVersion)

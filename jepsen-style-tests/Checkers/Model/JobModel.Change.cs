@@ -14,7 +14,8 @@ public sealed partial class JobModel
         long? ifVersion,
         ChangedFields fields,
         PlainJob given,
-        (Int128 Key, Int128 Body)? key = null
+        (Int128 Key, Int128 Body)? key = null,
+        MessageChoice messages = default
     )
     {
         Last = new ModelEffect();
@@ -34,6 +35,15 @@ public sealed partial class JobModel
             return Head(ResultCode.StateFull);
         if (ExceededQuota([job.Queue.Name]) is var (exceeded, _))
             return Head(exceeded);
+        bool startsOver = fields.HasFlag(ChangedFields.Payload) && ChangesPayload(job, given);
+        if (startsOver && Gates.ProtectsResumeStates && job.ResumeState is not null && !fields.HasFlag(ChangedFields.ResumeState))
+        {
+            Coverage.Add("changes that would have cleared a resume state");
+            return Head(ResultCode.HasResumeState);
+        }
+
+        if (startsOver ? LacksChoice(job, messages) : DeletesMessages(job, messages) && job.State != JobState.Succeeded)
+            return Head(ResultCode.HasMessages);
 
         Coverage.Add(
             "change of "
@@ -42,12 +52,13 @@ public sealed partial class JobModel
         );
         Coverage.AddLongJob(job, "change");
         job.Version++;
-        if (fields.HasFlag(ChangedFields.Payload))
-            StartOverIfChanged(job, given, job.Spec.Type, "a new payload");
+        if (startsOver)
+            StartOver(job, messages, "a new payload");
+        else if (DeletesMessages(job, messages))
+            job.Mailbox.Clear();
+        Retention.ForgetUnread(job);
         if (fields.HasFlag(ChangedFields.ResumeState))
-            ClearResumeState(job, "a change");
-        if (fields.HasFlag(ChangedFields.ResumeState) && job.State.IsFinished())
-            DropWaits(job, "a change");
+            ChangeResumeState(job);
         if (fields.HasFlag(ChangedFields.Payload))
             ChangePayload(job, given);
         if (fields.HasFlag(ChangedFields.Tags))
@@ -71,6 +82,25 @@ public sealed partial class JobModel
         return Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()]));
     }
 
+    private bool ChangesPayload(ModelJob job, PlainJob given)
+    {
+        bool differs = job.DiffersFrom(given, job.Spec.Type);
+        if (!differs || !Gates.ProtectsResumeStates || job.PayloadKind != given.PayloadKind)
+            return differs;
+        if (ModelKey.Canonical(job.PayloadKind, job.Payload) != ModelKey.Canonical(job.PayloadKind, given.Payload))
+            return true;
+        Coverage.Add("changes that only reformatted a payload");
+        return false;
+    }
+
+    private void ChangeResumeState(ModelJob job)
+    {
+        EndMessageWait(job);
+        ClearResumeState(job, "a change");
+        if (job.State.IsFinished())
+            DropWaits(job, "a change");
+    }
+
     private static void ChangePayload(ModelJob job, PlainJob given)
     {
         InvalidateExpiredToken(job);
@@ -82,6 +112,7 @@ public sealed partial class JobModel
     private void ChangeTime(ModelJob job, long runAt)
     {
         job.Retrying = false;
+        job.KeepsPlace &= runAt <= Now;
         WaitUntil(job, runAt, retry: false);
         // If a worker releases an expired lease of this job later, the job's due time is restored from this field, so it must
         // hold the new time too.

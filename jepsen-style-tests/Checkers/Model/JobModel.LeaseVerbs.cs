@@ -16,12 +16,14 @@ public sealed partial class JobModel
     public string Ack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         EndLeases(items, key, "ack", (job, item) =>
         {
-            EndAttempt(job, "ack", AttemptOutcome.Succeeded, null);
-            job.Version--;
-            job.Result = item.Text;
-            ClearResumeState(job, "an ack");
-            job.Queue.Succeeded++;
-            Finish(job, JobState.Succeeded, JobReason.None);
+            if (!item.UnlessCancelled || !job.CancelRequested || !Gates.HasYieldingAcks)
+            {
+                Succeed(job, "ack", item);
+                return;
+            }
+
+            CancelLeased(job, "ack");
+            Coverage.Add("acks that yielded to a cancellation");
         });
 
     public string Nack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
@@ -44,10 +46,24 @@ public sealed partial class JobModel
     public string Reschedule(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         EndLeases(items, key, "reschedule", (job, item) =>
         {
+            if (!job.CancelRequested && ModelLines.SuccessorOf(job) is not null)
+            {
+                Succeed(job, "reschedule", item);
+                Coverage.Add("reschedules that gave way to a successor");
+                return;
+            }
+
             EndAttempt(job, "reschedule", job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Rescheduled, null);
             ClearResumeState(job, "a reschedule");
             bool hasWaited = job.Waits.Count > 0;
             DropWaits(job, "a reschedule");
+            job.Mailbox.DropRead(item.FirstUnread ?? []);
+            if (item.PayloadKind is { } kind && (!job.CancelRequested || item.FirstUnread is not null))
+            {
+                (job.Payload, job.PayloadKind, job.ContentType) = (item.Payload, kind, item.ContentType);
+                job.Revision += hasWaited ? 1 : 0;
+            }
+
             if (job.CancelRequested)
             {
                 job.Version--;
@@ -56,6 +72,7 @@ public sealed partial class JobModel
             }
 
             job.Queue.Succeeded++;
+            Lines.Reschedule(job);
             job.Runs++;
             job.HasBegun = true;
             (job.Attempt, job.Failures, job.FailureResets) = (0, 0, 0);
@@ -64,14 +81,6 @@ public sealed partial class JobModel
             LeaveGroup(job);
             job.Priority = item.Priority ?? job.Priority;
             job.Given = job.Given with { Priority = item.Priority ?? job.Given.Priority };
-            if (item.PayloadKind is { } kind)
-            {
-                job.Payload = item.Payload;
-                job.PayloadKind = kind;
-                job.ContentType = item.ContentType;
-                job.Revision += hasWaited ? 1 : 0;
-            }
-
             WaitUntil(job, Math.Max(RunAt(item.DelayMs, item.RunAtMs, null), _postponedUntil), retry: false);
             job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
         });
@@ -191,7 +200,9 @@ public sealed partial class JobModel
     /// <param name="failure">The state in which the job must end because a job that it waits for has already failed.</param>
     private void ReturnToQueue(ModelJob job, string by, ModelItem item, JobState? failure = null)
     {
-        long delayMs = item.DelayMs ?? 0;
+        bool hasArrived =
+            item is { AwaitMessage: { } awaited, DependsOn.Count: 0 } && Gates.HasMessages && !job.Mailbox.TryAwait(awaited);
+        long delayMs = hasArrived ? 0 : item.DelayMs ?? 0;
         long runAt = delayMs > 0 ? Math.Max(Now + delayMs, _postponedUntil) : job.RunAt;
         bool started = item.Started || item.DependsOn.Count > 0;
         EndAttempt(
@@ -329,12 +340,31 @@ public sealed partial class JobModel
         job.AllowsLateAck = false;
     }
 
+    private void Succeed(ModelJob job, string by, ModelItem item)
+    {
+        EndAttempt(job, by, AttemptOutcome.Succeeded, null);
+        job.Version--;
+        job.Result = item.Text;
+        List<ModelMailbox.Message> unread = job.Mailbox.Unread(job.ResumeState);
+        if (unread.Count > 0 && Gates.WarnsOfUnreadMessages)
+            AppendLog(job, item with { Logs = [ModelMailbox.WarningOf(unread)] }, endsLease: true);
+        job.UnreadMessages = Gates.KeepsUnreadMessages ? unread.Count : 0;
+        ClearResumeState(job, "an ack");
+        job.Queue.Succeeded++;
+        Finish(job, JobState.Succeeded, JobReason.None);
+    }
+
+    private void CancelLeased(ModelJob job, string by)
+    {
+        EndAttempt(job, by, AttemptOutcome.Cancelled, null);
+        job.Version--;
+        Finish(job, JobState.Cancelled, JobReason.None);
+    }
+
     private void ForceCancel(ModelJob job)
     {
         job.CancelRequested = true;
-        EndAttempt(job, "force", AttemptOutcome.Cancelled, null);
-        job.Version--;
-        Finish(job, JobState.Cancelled, JobReason.None);
+        CancelLeased(job, "force");
         Coverage.Add("leases ended by force");
     }
 }

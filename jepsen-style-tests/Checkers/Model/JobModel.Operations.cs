@@ -64,8 +64,10 @@ public sealed partial class JobModel
         string? deadLetterQueue = queue.Settings.DeadLetterQueue;
         queue.Settings.Change(replaceAll: true, new ModelMap());
         ChangeDeadLetterQueue(queue, deadLetterQueue);
-        ChangeLimits(queue, limits);
+        Reservations.ChangeLimits(queue, limits);
         ChangeRate(queue);
+        ScheduleAdmission(queue, queue.Settings.GroupConcurrency);
+        Configured?.Invoke(queue);
         Begin(CommandType.DeleteQueue, BulkAction.Delete, queue, new ModelFilter());
         queue.IsDeleted = true;
         _queues.Remove(name);
@@ -119,7 +121,8 @@ public sealed partial class JobModel
         long? ifVersion,
         (Int128 Key, Int128 Body)? key = null,
         bool force = false,
-        string? resumeState = null
+        string? resumeState = null,
+        MessageChoice messages = default
     )
     {
         Last = new ModelEffect();
@@ -132,6 +135,8 @@ public sealed partial class JobModel
             return Head(ResultCode.JobNotFound);
         if (ifVersion is { } version && version != job.Version)
             return Head(ResultCode.VersionMismatch);
+        if (job.State != JobState.Succeeded && DeletesMessages(job, messages))
+            return Head(ResultCode.HasMessages);
         if (job.State == JobState.Blocked && resumeState is null)
         {
             Last.IsRetryOfBlockedJob = true;
@@ -149,7 +154,7 @@ public sealed partial class JobModel
         if (resumeState is not null && ExceededQuota([job.Queue.Name]) is var (exceeded, _))
             return Head(exceeded);
         string label = $"manual retry of {job.State}";
-        ResultCode code = MakeReadyAgain(job, force);
+        ResultCode code = MakeReadyAgain(job, force, messages);
         Coverage.Add(code == ResultCode.Ok ? label : $"{label}, rejected");
         if (code == ResultCode.Ok && resumeState is not null)
         {
@@ -189,6 +194,7 @@ public sealed partial class JobModel
 
         EndUnusedSubscriptions();
         ResumePostponed();
+        EntryEnded?.Invoke();
     }
 
     /// <summary>
@@ -197,7 +203,8 @@ public sealed partial class JobModel
     private bool IsGone(ModelQueue queue) =>
         (queue.Enqueued > 0 || queue.WasNamed)
         && queue.Counts.All(count => count == 0)
-        && queue.KeysHeld == 0
+        && queue.Keyed.Count == 0
+        && !queue.IsPermanent
         && queue.Settings.IsEmpty
         && !queue.IsPaused
         && !IsNamed(queue)
@@ -241,14 +248,14 @@ public sealed partial class JobModel
     {
         if (job.State == JobState.Leased)
             EndLease(job, "deletion");
-        if (job.WindowEnd is null)
-            ReleaseKey(job);
         if (!job.State.IsFinished())
         {
             if (job.AwaitsDependencies || job.AwaitsEvent)
                 job.Reason = JobReason.None;
             job.AwaitsDependencies = false;
+            RemoveFromLists(job);
             job.State = JobState.Cancelled;
+            Lines.Leave(job);
         }
 
         job.DiesAt = null;
@@ -260,25 +267,28 @@ public sealed partial class JobModel
     /// Makes a finished job ready again with its attempt count reset. Fails if the job has moved or another job holds the unique
     /// key that it needs.
     /// </summary>
-    private ResultCode MakeReadyAgain(ModelJob job, bool force = false)
+    private ResultCode MakeReadyAgain(ModelJob job, bool force = false, MessageChoice messages = default)
     {
         if (job.MovedTo is not null || job.HasMoved || job.IsInTransit)
             return ResultCode.WrongState;
         if (job.Unmet.ContainsValue(DependencyStatus.Lost) && !(force && job.ToleratesFailure))
             return ResultCode.WrongState;
-        bool heldUntilFirstLease = job.Spec.Key is not null && job.Spec.Until == UniqueUntil.Leased;
-        bool takesKey = job.Key is not null && job.WindowEnd is null && (!heldUntilFirstLease || job.Fence == 0);
-        if (takesKey && Holder(job.Queue, job.Key!) is not null)
+        if (job.State == JobState.Succeeded && LacksChoice(job, messages))
+            return ResultCode.HasMessages;
+        if (!Lines.TryRejoin(job, out ModelJob? successor))
             return ResultCode.UniqueConflict;
         if (job.IsRemoved)
             return ResultCode.JobNotFound;
-        if (takesKey)
-            TakeKey(job);
+        (job.UnreadMessages, job.IsOutdated) = (0, false);
         RemoveFromLists(job);
         InvalidateExpiredToken(job);
         (job.Attempt, job.Failures, job.FailureResets) = (0, 0, 0);
         if (job.State == JobState.Succeeded)
+        {
             job.Runs++;
+            ApplyChoice(job, messages);
+        }
+
         job.Version++;
         long runAt = job.EndedByDependency ? Math.Max(job.RunAt, Now) : Now;
         job.Reason = JobReason.None;
@@ -294,9 +304,12 @@ public sealed partial class JobModel
             job.Reason = JobReason.Dependency;
         if (job.AwaitsDependencies)
             Coverage.Add("jobs blocked by dependencies again");
+        if (job.State == JobState.Dead)
+            Places.Return(job);
         WaitUntil(job, runAt, retry: false);
         job.DiesAt = job.StartedThisRun ? null : job.RunAt + job.Spec.ExpireAfterMs;
         OnJobChanged(job);
+        Lines.BlockAgain(successor);
         return ResultCode.Ok;
     }
 }

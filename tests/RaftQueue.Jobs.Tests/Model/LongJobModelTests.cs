@@ -65,7 +65,7 @@ public sealed class LongJobModelTests
         Assert.DoesNotContain(Combinations, combination => coverage[combination] == 0);
     }
 
-    private static IEnumerable<string> Each(string pattern, params string[] values) =>
+    internal static IEnumerable<string> Each(string pattern, params string[] values) =>
         values.Select(value => pattern.Replace("{0}", value, StringComparison.Ordinal));
 
     private static List<RawStep> StepsOf(int run)
@@ -76,7 +76,7 @@ public sealed class LongJobModelTests
         while (steps.Count < StepsPerRun)
         {
             int lowest = choices.OneIn(4) ? 0 : ModelRun.FirstLongJobVerb;
-            int verb = lowest + choices.Below(ModelRun.MaxVerb + 1 - lowest);
+            int verb = lowest + choices.Below(ModelRun.FirstDefaultsVerb - lowest);
             steps.Add(new RawStep(verb, choices.Of(0, choices.Below(200)), choices.OneIn(4), choices.Below(int.MaxValue)));
         }
 

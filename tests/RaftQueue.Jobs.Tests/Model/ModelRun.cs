@@ -15,7 +15,7 @@ namespace RaftQueue.Jobs.Tests.Model;
 public sealed partial class ModelRun : IDisposable
 {
     /// <summary>The highest <see cref="RawStep.Verb"/> that selects an action of its own.</summary>
-    public const int MaxVerb = 34;
+    public const int MaxVerb = 46;
 
     private static readonly string[] QueueNames = ["a", "b", "c", "d"];
 
@@ -74,6 +74,7 @@ public sealed partial class ModelRun : IDisposable
         GroupWatch.Attach(_model, Assert.Fail);
         FairnessWatch.Attach(_model, Assert.Fail);
         UniqueWatch.Attach(_model, Assert.Fail);
+        PromiseWatch.AttachAll(_model, (violation, _) => Assert.Fail(violation));
         byte[] first = _encodeEntry(++_index, _now, [Entries.Membership()]);
         _local.Apply(first);
         _follower.Apply(first);
@@ -164,6 +165,13 @@ public sealed partial class ModelRun : IDisposable
             32 => Wait,
             33 => Complete,
             34 => Steer,
+            35 => UseMessages,
+            36 => UseBuiltInRetention,
+            37 => ConfigureOrder,
+            38 or 39 => EnqueueVersions,
+            40 or 41 or 42 => RunVersions,
+            43 or 44 or 45 => Operate,
+            46 => PassWeeks,
             _ => choices =>
                 Add(CommandType.Tick, Bodies.Tick(1 + choices.Below(400)), () => ResultText.Head(ResultCode.Ok, false, _index)),
         };
@@ -310,13 +318,13 @@ public sealed partial class ModelRun : IDisposable
         Change(id, fields, choices);
     }
 
-    private void Change(JobId id, ChangedFields fields, Choices choices)
+    private void Change(JobId id, ChangedFields fields, Choices choices, MessageChoice messages = default)
     {
         PlainJob job = Job(choices);
         long? version = choices.OneIn(6) ? 1 + choices.Below(4) : null;
         (int, int)? key = Key(choices, 21);
-        Add(CommandType.Change, Bodies.Change(id, fields, job, version, key), () =>
-            _model.Change(id.Sequence, version, fields, job, key)
+        Add(CommandType.Change, Bodies.Change(id, fields, job, version, key, messages), () =>
+            _model.Change(id.Sequence, version, fields, job, key, messages)
         );
     }
 
@@ -444,6 +452,7 @@ public sealed partial class ModelRun : IDisposable
             _pending.Count == 0
             || _pending[^1].Command.Type
                 is CommandType.Lease
+                    or CommandType.Settings
                     or CommandType.Tick
                     or CommandType.ScheduleTimes
                     or CommandType.SyncQuotas

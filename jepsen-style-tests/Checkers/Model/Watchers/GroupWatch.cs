@@ -10,7 +10,8 @@ namespace RaftQueue.Checkers.Model;
 /// A job is ahead if it has started and is not finished, or if it became due earlier. The moved copy of a postponed head has the
 /// position of a job that became due at its move, and counts as started once it is no longer blocked. The check uses only job
 /// state that clients can see, not the model's own bookkeeping of groups. An external job never runs, so it is ahead of no job. A
-/// job that gave up its slot for a wait queues again.
+/// job that gave up its slot for a wait queues again. Only started jobs are ahead of a job that returns to its place, whose order
+/// <see cref="RetryOrderWatch"/> checks.
 /// </remarks>
 public static class GroupWatch
 {
@@ -56,17 +57,12 @@ public static class GroupWatch
         if (HasStarted(job))
             return null; // checked at its first lease; it has occupied a slot of the group since then
         long dueMs = job.JoinedGroupEarlyAt ?? Math.Min(job.DueInGroupAt, nowMs + 1);
-        List<ulong> ahead =
-        [
-            .. group
-                .Where(other => other != job && (HasStarted(other) || (!other.AwaitsDependencies && other.DueInGroupAt < dueMs)))
-                .Select(other => other.Sequence),
-        ];
+        List<ulong> ahead = [.. group.Where(other => other != job && IsAhead(other, job, dueMs)).Select(other => other.Sequence)];
 
         // Use the highest groupConcurrency since the job became due, because lowering the setting does not affect a job that was
-        // already allowed to start.
+        // already allowed to start. A job that returns to its place can take the slot of such a job.
         long limit = job
-            .Queue.FormerGroupConcurrency.Where(former => former.UntilMs >= dueMs)
+            .Queue.FormerGroupConcurrency.Where(former => former.UntilMs >= dueMs || job.KeepsPlace)
             .Select(former => former.Value)
             .Append(job.Queue.Settings.GroupConcurrency)
             .Max();
@@ -75,6 +71,11 @@ public static class GroupWatch
             : $"job {job.Sequence} of group {job.Group} starts with jobs {string.Join(' ', ahead)} ahead of it, "
                 + $"but only {limit} may run concurrently";
     }
+
+    private static bool IsAhead(ModelJob other, ModelJob job, long dueMs) =>
+        job.KeepsPlace
+            ? HasStarted(other) && other is not { State: JobState.Blocked, AwaitsDependencies: false }
+            : !other.AwaitsPredecessor && (HasStarted(other) || (!other.AwaitsDependencies && other.DueInGroupAt < dueMs));
 
     private static bool HasStarted(ModelJob job) =>
         job is { Attempt: > 0, HasYieldedSlot: false }

@@ -6,7 +6,7 @@ namespace RaftQueue.Failover.Tests;
 /// <summary>
 /// Tests that each checker of the failover suite accepts what the guides allow, and reports what they rule out.
 /// </summary>
-public sealed class PromiseTests
+public sealed partial class PromiseTests
 {
     private readonly CallerLog _callers = new();
     private readonly List<string> _events = [];
@@ -274,7 +274,7 @@ public sealed class PromiseTests
     )
     {
         var script = new Script(NameOf(id)) { Then = then, Mails = mails };
-        _callers.Jobs.Enqueue(new ConfirmedJob(id, queue, group, script, _nowMs, _nowMs + delayMs, ++_nowMs));
+        _callers.Jobs.Enqueue(new ConfirmedJob(id, queue, group, script, _nowMs, _nowMs + delayMs, ++_nowMs, Replaces: null));
         _stored[id] = new StoredJob(id, "ready", Result: null);
     }
 

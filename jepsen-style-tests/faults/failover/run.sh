@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Runs an application on a real cluster while the leader, followers, all nodes and workers are killed, frozen and stopped. The
-# application enqueues, schedules and deduplicates jobs, with groups, ordered batches, follow-up jobs, steps, messages, limits and
-# progress reports, and an operator edits and retries jobs. Then the suite checks the promises of the guides against what the
-# callers and handlers saw, and writes the report as a single HTML page.
+# application enqueues, schedules, deduplicates and replaces jobs, with groups, ordered batches, follow-up jobs, steps, messages,
+# limits and progress reports, and an operator edits and retries jobs. Then the suite checks the promises of the guides against
+# what the callers and handlers saw, and writes the report as a single HTML page.
 #
 #   jepsen-style-tests/faults/failover/run.sh [--language dotnet|python|typescript] [--seconds 60] [--nodes 3|5] [--shards 1|4]
 #                                             [--seed N] [--workload ACTIVITIES] [--schedule FAULTS] [--shrink 10]

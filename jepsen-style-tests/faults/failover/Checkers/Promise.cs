@@ -19,6 +19,8 @@ internal sealed record Promise(string Text, Func<Observations, IEnumerable<strin
         new("An acknowledged job is never delivered again", DeliveryCheckers.AcknowledgedJobsStayFinished),
         new("A request that is retried creates its job once", DeliveryCheckers.RetriesCreateNoDuplicates),
         new("While a job holds a unique key, enqueuing another returns the existing job", DeliveryCheckers.UniqueKeysHold),
+        new("The last version that was confirmed is the last that runs", VersionCheckers.TheLastVersionRunsLast),
+        new("Two versions never run together", VersionCheckers.VersionsRunOneAtATime),
         new("No job is delivered early", DeliveryCheckers.NothingIsEarly),
         new("A group's jobs run one at a time and in order", OrderCheckers.GroupsKeepTheirOrder),
         new("The follow-up jobs of an ordered batch keep its order", OrderCheckers.FollowUpsKeepTheOrder),

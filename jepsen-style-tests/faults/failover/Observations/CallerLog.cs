@@ -10,7 +10,7 @@ internal sealed class CallerLog
 
     public ConcurrentQueue<Call> Calls { get; } = new();
 
-    /// <summary>The confirmed jobs. Those of a group are in the order of their enqueues.</summary>
+    /// <summary>The confirmed jobs. Those of a group or a document are in the order of their enqueues.</summary>
     public ConcurrentQueue<ConfirmedJob> Jobs { get; } = new();
 
     /// <summary>The reads. Those that one caller made of one job are in order.</summary>
@@ -26,6 +26,7 @@ internal sealed class CallerLog
 internal sealed record Call(string Operation, double Sent, double Received, int Jobs);
 
 /// <summary>A job whose enqueue was confirmed, perhaps as a duplicate of an earlier one.</summary>
+/// <param name="Replaces">The unique key whose holder the job replaces, or null.</param>
 internal sealed record ConfirmedJob(
     string Id,
     string Queue,
@@ -33,7 +34,8 @@ internal sealed record ConfirmedJob(
     Script Script,
     long SentAtMs,
     long DueAtMs,
-    long ConfirmedAtMs
+    long ConfirmedAtMs,
+    string? Replaces
 );
 
 /// <summary>An operator's change of a job's payload, which also makes the job due.</summary>

@@ -34,4 +34,7 @@ internal enum ActivityKind
 
     /// <summary>Enqueues jobs that order from the faster of two suppliers, and are then replayed.</summary>
     Purchases,
+
+    /// <summary>Saves a document several times, and replaces its job each time, mostly while that job runs.</summary>
+    Versions,
 }

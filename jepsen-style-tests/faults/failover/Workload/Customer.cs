@@ -44,6 +44,7 @@ internal sealed class Customer(
             ActivityKind.Imports => EachAsync(ImportAsync),
             ActivityKind.Mailings => EachAsync(SendMailingAsync),
             ActivityKind.Purchases => EachAsync(PurchaseAsync),
+            ActivityKind.Versions => SaveAsync(),
             _ => EachAsync(RepairAsync),
         };
 
@@ -77,6 +78,23 @@ internal sealed class Customer(
         {
             Script script = NextScript() with { Failures = _position % 7 == 0 ? 1 : 0, Reports = 1, WorkMs = 30 };
             last = await EnqueueAsync(_queue, [script], name);
+        }
+
+        await AwaitAsync(last);
+    }
+
+    private async Task SaveAsync()
+    {
+        // Each round has its own document, so that no later round hides a lost last version.
+        string document = $"{name}/document-{_position}";
+        string last = "";
+        for (int index = 0; index < activity.Jobs; index++)
+        {
+            // The last version and every third before it meet a running job. The others usually replace a waiting one.
+            if (index > 0 && (activity.Jobs - index) % 3 == 1)
+                await AwaitAsync(last, "leased");
+            Script script = NextScript() with { Failures = _position % 5 == 0 ? 1 : 0, Reports = 1, WorkMs = 600 };
+            last = await EnqueueAsync(_queue, [script], replaces: document);
         }
 
         await AwaitAsync(last);
@@ -140,7 +158,7 @@ internal sealed class Customer(
         new(queue, group, new Script($"{queue} of {parent.Name}") { Padding = parent.Padding });
 
     /// <summary>Returns the id of the last job.</summary>
-    private async Task<string> EnqueueAsync(string queue, Script[] scripts, string? group = null, int delayMs = 0)
+    private async Task<string> EnqueueAsync(string queue, Script[] scripts, string? group = null, int delayMs = 0, string? replaces = null)
     {
         long sentAtMs = CallerLog.WallClockMs;
         string type = activity.Kind switch
@@ -149,10 +167,10 @@ internal sealed class Customer(
             ActivityKind.Purchases => "purchase",
             _ => "task",
         };
-        string[] ids = await producer.EnqueueAsync(queue, type, scripts, group, delayMs);
+        string[] ids = await producer.EnqueueAsync(queue, type, scripts, group, delayMs, replaces);
         long confirmedAtMs = CallerLog.WallClockMs;
         foreach ((string id, Script script) in ids.Zip(scripts))
-            log.Jobs.Enqueue(new ConfirmedJob(id, queue, group, script, sentAtMs, sentAtMs + delayMs, confirmedAtMs));
+            log.Jobs.Enqueue(new ConfirmedJob(id, queue, group, script, sentAtMs, sentAtMs + delayMs, confirmedAtMs, replaces));
         return ids[^1];
     }
 

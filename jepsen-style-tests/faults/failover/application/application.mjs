@@ -7,7 +7,8 @@ const write = (fields) => console.log(JSON.stringify(fields));
 
 async function execute(client, { enqueue, send, get }) {
   if (enqueue) {
-    const { queue, payloads, ...options } = enqueue;
+    const { queue, payloads, replaces, ...options } = enqueue;
+    if (replaces) options.unique = { key: replaces, onConflict: "replace" };
     const jobs = payloads.map((payload) => ({ ...options, payload }));
     const enqueued = jobs.length === 1 ? [await client.enqueue(queue, jobs[0])] : await client.enqueueMany(queue, jobs);
     return enqueued.map(({ id }) => id);

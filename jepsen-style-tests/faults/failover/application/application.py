@@ -18,6 +18,8 @@ async def execute(client, call):
     if enqueue := call.get("enqueue"):
         queue, payloads = enqueue["queue"], enqueue["payloads"]
         options = {"type": enqueue["type"], "group": enqueue.get("group"), "delay": enqueue["delayMs"] / 1000}
+        if key := enqueue.get("replaces"):
+            options["unique"] = raftqueue.Unique(key, on_conflict="replace")
         if len(payloads) == 1:
             return [(await client.enqueue(queue, payloads[0], **options)).id]
         return [job.id for job in await client.enqueue_many(queue, [raftqueue.NewJob(each, **options) for each in payloads])]

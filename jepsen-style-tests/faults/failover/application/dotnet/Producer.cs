@@ -40,6 +40,7 @@ internal static class Producer
                     Type = enqueue.Type,
                     Group = enqueue.Group,
                     Delay = TimeSpan.FromMilliseconds(enqueue.DelayMs),
+                    Unique = enqueue.Replaces is { } key ? new(key) { OnConflict = UniqueConflict.Replace } : null,
                 };
                 IReadOnlyList<EnqueuedJob> jobs = enqueue.Payloads is [var only]
                     ? [await client.EnqueueAsync(enqueue.Queue, only, options)]
@@ -56,7 +57,7 @@ internal static class Producer
 
     private sealed record Call(int Number, Enqueue? Enqueue, Send? Send, string? Get);
 
-    private sealed record Enqueue(string Queue, string Type, Script[] Payloads, string? Group, long DelayMs);
+    private sealed record Enqueue(string Queue, string Type, Script[] Payloads, string? Group, long DelayMs, string? Replaces);
 
     private sealed record Send(string Id, int Payload, string Key);
 }

@@ -11,6 +11,7 @@ public enum Exemption
     LimitOfZero,
     AwaitedEvent,
     RetriedWithoutDependency,
+    HeldGroup,
     GroupCycle,
     LoweredGroupConcurrency,
 

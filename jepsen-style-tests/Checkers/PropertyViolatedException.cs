@@ -13,7 +13,7 @@ public sealed class PropertyViolatedException : Exception
     public PropertyViolatedException(string message, Exception innerException)
         : base(message, innerException) { }
 
-    /// <summary>Gets the first property (P1 to P24) named anywhere in the message, or an empty string if there is none.</summary>
+    /// <summary>Gets the first property (P1 to P26) named anywhere in the message, or an empty string if there is none.</summary>
     public string Property
     {
         get

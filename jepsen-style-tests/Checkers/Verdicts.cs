@@ -16,6 +16,7 @@ public static class Verdicts
         ("P6", ReadChecker.Check),
         ("P6", ListingChecker.Check),
         ("P7", GroupChecker.Check),
+        ("P7", DeadHeadChecker.Check),
         ("P8", MonotoneChecker.Check),
         ("P9", IdempotencyChecker.Check),
         ("P10", static record => record.Truth?.RequireSame("P10")),
@@ -31,6 +32,8 @@ public static class Verdicts
         ("P20", ResumeChecker.Check),
         ("P21", ExternalChecker.Check),
         ("P22", WaitChecker.Check),
+        ("P25", VersionChecker.Check),
+        ("P26", static record => record.Truth?.RequireSame("P26")),
     ];
 
     public static void Require(RunRecord record)

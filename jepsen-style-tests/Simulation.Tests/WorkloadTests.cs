@@ -22,6 +22,7 @@ public sealed class WorkloadTests
             Operates = true,
             HasSchedules = true,
             HasLongJobs = true,
+            HasOrderedWork = true,
         };
         IEnumerable<StepKind> generated = workload.Steps(600_000, new RandomStreams(7)).Select(step => step.Kind).Distinct();
         Assert.Equal(Enum.GetValues<StepKind>().Order(), generated.Order());

@@ -53,11 +53,12 @@ public sealed partial class RunRecord
         FollowUpsByPayload[(call.Job!.Value.Key(), call.FollowUps[position].PayloadText)].Cast<JobId?>().FirstOrDefault();
 
     /// <summary>
-    /// Returns the acks, or for an external job the completions without an error, that took effect on the job, in log order.
+    /// Returns the calls that made the job succeed, in log order: acks, reschedules that yielded to a successor, or for an
+    /// external job the completions without an error.
     /// </summary>
     internal IEnumerable<Operation> SuccessesOf(JobId job) =>
         EndingsByJob[job]
-            .Where(call => call.Kind == OperationKind.Ack)
+            .Where(call => call.Kind == OperationKind.Ack || YieldsToSuccessor(call))
             .Concat(CallsByJob[job].Where(call => call is { Kind: OperationKind.Complete, IsOk: true, Error: null }));
 
     /// <summary>Returns the job as the replay of the log left it, or null if the log is not known.</summary>

@@ -20,13 +20,14 @@ public sealed class ShardGroundTruth
     private readonly GroundTruth _truth;
     private readonly JobModel _model;
     private readonly ModelRequests _requests = new();
-    private readonly List<(long StampMs, long Term)> _entries = [];
+    private readonly List<(long StampMs, long Term, VersionGates Gates)> _entries = [];
     private readonly Dictionary<ulong, LogGrant> _running = [];
     private readonly List<LogGrant> _grants = [];
     private readonly List<(LogIndex Index, long StampMs, long LateMs)> _due = [];
     private readonly Queue<Operation> _reads;
     private readonly IReadOnlySet<long>? _audits;
     private readonly Dictionary<long, ulong> _rootHashes = [];
+    private readonly HashSet<ulong> _finalReschedules = [];
     private readonly List<FiredJob> _fired = [];
     private readonly List<CreatedJob> _created = [];
     private readonly List<(LogIndex Index, ShardExchange Exchange)> _exchanges = [];
@@ -45,6 +46,11 @@ public sealed class ShardGroundTruth
         _model = new JobModel(new ReplicatedSettings()) { Shard = shard, Gates = default };
         _reads = new Queue<Operation>(reads.OrderBy(read => read.Index.Value));
         _model.LeaseEnded += RecordLeaseEnd;
+        _model.Changed += job =>
+        {
+            if (job is { State: JobState.Succeeded, EndedBy: "reschedule" })
+                _finalReschedules.Add(job.Fence);
+        };
         GroupWatch.Attach(_model, violation => truth.ReportDifference($"in shard {shard}, {violation}", "P7"));
         FairnessWatch.Attach(_model, violation => truth.ReportDifference($"in shard {shard}, {violation}", "P7"));
         UniqueWatch.Attach(_model, violation => truth.ReportDifference($"in shard {shard}, {violation}", "P4"));
@@ -81,6 +87,12 @@ public sealed class ShardGroundTruth
     /// setting and usage at that time.
     /// </summary>
     public IReadOnlyList<LogPermit> Permits { get; }
+
+    /// <summary>The fences of the leases whose reschedule made the job succeed.</summary>
+    internal IReadOnlySet<ulong> FinalReschedules => _finalReschedules;
+
+    /// <summary>The number of jobs that <see cref="RetentionProbe"/> has checked.</summary>
+    public int FailedJobsKept { get; private set; }
 
     /// <summary>The jobs created by recurring schedules, in order.</summary>
     public IReadOnlyList<FiredJob> Fired => _fired;
@@ -136,6 +148,8 @@ public sealed class ShardGroundTruth
 
     public long TermOf(LogIndex index) => _entries[(int)index.Value - 1].Term;
 
+    internal VersionGates GatesAt(LogIndex index) => _entries[(int)index.Value - 1].Gates;
+
     private void Replay(IReadOnlyList<ReadOnlyMemory<byte>> log)
     {
         using PageStore pages = PageStore.Create(new PageStoreOptions());
@@ -168,6 +182,15 @@ public sealed class ShardGroundTruth
         CompareJobs(store);
         if (_reads.TryPeek(out Operation? read))
             _truth.ReportDifference($"{read} saw an entry that is not in the log");
+        if (log.Count > 0 && EntryHeader.TryRead(log[^1].Span, out EntryHeader last))
+            ProbeRetention(store, last);
+    }
+
+    private void ProbeRetention(JobStore store, EntryHeader last)
+    {
+        (FailedJobsKept, List<ModelJob> lost) = RetentionProbe.Run(_model, store, last);
+        foreach (ModelJob job in lost)
+            _truth.ReportDifference($"job {job.Sequence} of {job.Queue.Name} ({job.Reason}) is gone three weeks later", "P26");
     }
 
     /// <summary>
@@ -208,7 +231,7 @@ public sealed class ShardGroundTruth
         if (header.Index.Value == 1 ? BeginsWithMembership(entry) : header.Term.Value > _entries[^1].Term)
             _model.StartTerm(entry, header.TimestampMs);
         _model.Begin(header.TimestampMs);
-        _entries.Add((_model.Now, header.Term.Value));
+        _entries.Add((_model.Now, header.Term.Value, _model.Gates));
         ReadOnlySpan<byte> commands = entry[EntryHeader.Size..];
         while (CommandFrame.TryTake(ref commands, out CommandFrame frame))
         {
@@ -255,7 +278,7 @@ public sealed class ShardGroundTruth
                 continue;
             var reader = new MessagePackReader(buffer.WrittenSpan);
             Require.Readable(JobView.TryRead(ref reader, out JobView job));
-            if (job.ScheduledForMs is { } time)
+            if (job is { ScheduledForMs: { } time, Origin.IsNone: true })
                 _fired.Add(new FiredJob(ViewText.Text(job.Schedule)!, time, store.AppliedIndex));
         }
     }

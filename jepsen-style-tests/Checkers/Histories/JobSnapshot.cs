@@ -30,6 +30,9 @@ public sealed record JobSnapshot(
 
     public bool HasUniqueKey { get; init; }
 
+    /// <summary>Whether the job is dead, and its group waits for it.</summary>
+    public bool HoldsGroup { get; init; }
+
     public string? Result { get; init; }
 
     public string? Error { get; init; }
@@ -67,6 +70,7 @@ public sealed record JobSnapshot(
         {
             Parent = view.Parent,
             HasUniqueKey = !view.UniqueKey.IsEmpty,
+            HoldsGroup = view.HoldsGroup,
             Result = ViewText.Text(view.Result),
             Error = ViewText.Text(view.Error),
             ResumeState = RequestedResume.Text(view.ResumeState),

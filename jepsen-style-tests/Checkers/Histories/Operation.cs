@@ -109,6 +109,9 @@ public sealed class Operation
     /// <summary>For queue settings: whether the call makes the queue derive unique keys from payloads.</summary>
     public bool DerivesKeys { get; set; }
 
+    /// <summary>For queue settings: whether the call sets <c>onDead</c> to <c>hold</c>.</summary>
+    public bool SetsHold { get; set; }
+
     public bool Dead { get; init; }
 
     /// <summary>For a cancel: whether it also ends the job's lease.</summary>
@@ -364,6 +367,7 @@ public sealed class Operation
             ExpireAfterMs = ExpireAfterMs,
             GroupConcurrency = GroupConcurrency,
             DerivesKeys = DerivesKeys,
+            SetsHold = SetsHold,
             Dead = Dead,
             IsForced = IsForced,
             IsTimed = IsTimed,

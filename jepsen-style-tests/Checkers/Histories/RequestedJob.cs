@@ -47,6 +47,10 @@ public sealed class RequestedJob
     /// <summary>Gets whether the job waits for a completion instead of a worker.</summary>
     public bool IsExternal { get; init; }
 
+    /// <summary>Gets whether the job has a key by which a later version waits for it.</summary>
+    [JsonIgnore]
+    public bool IsInLine => UniqueKey is not null && Until != UniqueUntil.Window && !IsExternal;
+
     /// <summary>
     /// Returns a copy of this job that has only the fields that the client sent, without those filled in from the response.
     /// </summary>

@@ -94,7 +94,7 @@ public static class GroupChecker
         );
 
     /// <summary>Returns each lease of the job with the log index up to which the job was definitely unfinished.</summary>
-    private static IEnumerable<(Operation Call, Grant Grant, long End)> InProgressSpans(
+    internal static IEnumerable<(Operation Call, Grant Grant, long End)> InProgressSpans(
         RunRecord record,
         JobId job,
         bool includesWaits
@@ -173,11 +173,13 @@ public static class GroupChecker
         {
             if (latest.Grant is not null && latest.Grant.RunAtMs < first.Grant.RunAtMs)
                 last = latest;
-            // A replaced job keeps its position, so it may start before jobs that were due before its new due time.
+            // A replaced job keeps its position, so it may start before jobs that were due before its new due time. So does
+            // a retried job, whose position `DeadHeadChecker` checks.
             Require.That(
                 last.Call is null
                     || last.Call.Index <= first.Call.Index
-                    || record.MayHaveBeenReplaced(first.Grant.Job.Key(), LogIndex.Zero, first.Call.Index),
+                    || record.MayHaveBeenReplaced(first.Grant.Job.Key(), LogIndex.Zero, first.Call.Index)
+                    || record.MayKeepItsPlace(first.Grant.Job.Key(), first.Call),
                 $"P7: {first.Grant} at {first.Call.Index}, due at {first.Grant.RunAtMs}, was granted before "
                     + $"{last.Grant} of the same group {group.Key} at {last.Call?.Index}, due at {last.Grant?.RunAtMs}"
             );

@@ -19,8 +19,7 @@ public static class LossChecker
                 operation
                     .Jobs.Select(job => (job.Payload, operation))
                     .Concat(operation.NewPayload is { } payload ? [(payload, operation)] : [])
-                    // Also accept the payload that recurring schedules use. A scheduled job that was moved to another queue keeps
-                    // that payload but no longer names its schedule, so it looks like a job that a client enqueued.
+                    // Also accept the payload that recurring schedules use.
                     .Concat(operation.EveryMs is null ? [] : [(Operation.ScheduledPayload, operation)])
                     .Concat(operation.FollowUps.Select(followUp => (followUp.PayloadText, operation)))
             )
@@ -82,7 +81,7 @@ public static class LossChecker
             };
             bool wanted =
                 needs is null
-                || record.CallsByJob[id.Key()].Any(call => (call.IsOk || call.IsOpen) && EffectOf(call) == needs)
+                || record.CallsByJob[id.Key()].Any(call => (call.IsOk || call.IsOpen) && EffectOf(record, call) == needs)
                 || (
                     needs == OperationKind.Cancel
                     && (
@@ -107,9 +106,9 @@ public static class LossChecker
             select cancel
         ).Any();
 
-    /// <summary>Returns the call's kind, counting a completion without an error as an ack.</summary>
-    private static OperationKind EffectOf(Operation call) =>
-        call is { Kind: OperationKind.Complete, Error: null } ? OperationKind.Ack : call.Kind;
+    /// <summary>Returns the call's kind, counting every call that makes its job succeed as an ack.</summary>
+    private static OperationKind EffectOf(RunRecord record, Operation call) =>
+        call is { Kind: OperationKind.Complete, Error: null } || record.YieldsToSuccessor(call) ? OperationKind.Ack : call.Kind;
 
     /// <summary>Checks that a client submitted this payload in a call that was not rejected.</summary>
     private static void CheckRequested(ILookup<string, Operation> byPayload, string payload, string seen)

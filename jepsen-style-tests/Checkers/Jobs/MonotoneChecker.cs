@@ -8,7 +8,8 @@ namespace RaftQueue.Checkers;
 /// </summary>
 /// <remarks>
 /// Equal versions have equal states. A finished job keeps its state unless it is retried
-/// (<see cref="RunRecord.MayHaveBeenRevived"/>) or it died because its last lease expired and the worker then acks it anyway.
+/// (<see cref="RunRecord.MayHaveBeenRevived"/>) or it died because its last lease expired and the worker then acks it anyway. A
+/// dead job can be cancelled only while it holds its group.
 /// </remarks>
 public static class MonotoneChecker
 {
@@ -62,8 +63,9 @@ public static class MonotoneChecker
                     && MayBeAcked(record, before, read);
                 // A dead job becomes cancelled once it has been moved to a dead letter queue in another shard.
                 bool isMoved = was.State == JobState.Dead && now is { State: JobState.Cancelled, MovedTo: not null };
+                bool isReleased = was.HoldsGroup && now.State == JobState.Cancelled && MayBeCancelled(record, before, read);
                 Require.That(
-                    !stays || now.State == was.State || isLate || isMoved,
+                    !stays || now.State == was.State || isLate || isMoved || isReleased,
                     $"P8: {was.State} in {before} became {now.State} in {read}"
                 );
             }
@@ -71,6 +73,15 @@ public static class MonotoneChecker
             before = read;
         }
     }
+
+    private static bool MayBeCancelled(RunRecord record, Operation after, Operation through) =>
+        record.BulkChangesAffecting(BulkAction.Cancel, through.Job!.Value).Any()
+        || record
+            .CallsByJob[through.Job!.Value.Key()]
+            .Any(call =>
+                call.Kind == OperationKind.Cancel
+                && (call.IsOpen || (call.IsOk && call.Index >= after.Index && call.Index <= through.Index))
+            );
 
     private static bool MayBeAcked(RunRecord record, Operation after, Operation through) =>
         record

@@ -5,9 +5,10 @@ namespace RaftQueue.Checkers;
 /// <summary>Checks property P4: at most one job holds a unique key in a queue at a time. O(n log n).</summary>
 /// <remarks>
 /// An accepted job definitely holds its key from the return of its enqueue until the first call, or the earliest time, that may
-/// release the key according to its <c>until</c> option, which sets how long the key is held. These intervals must be disjoint. A
-/// "duplicate" response must name a job that may hold the key at that time. Calls reveal this only for some jobs; if the log is
-/// known, <see cref="Model.UniqueWatch"/> checks every change of a job.
+/// release the key according to its <c>until</c> option, which sets how long the key is held. These intervals must be disjoint,
+/// except that a later version takes the key of a job that has been leased. A "duplicate" response must name a job that may hold
+/// the key at that time. Calls reveal this only for some jobs; if the log is known,
+/// <see cref="Model.UniqueWatch"/> checks every change of a job.
 /// </remarks>
 public static class UniqueChecker
 {
@@ -38,7 +39,7 @@ public static class UniqueChecker
             Operation? openLease = openLeases[key.Key.Queue].FirstOrDefault();
             // Skip enqueues that are known only from the log. Their clients may have timed out long before the entry was applied,
             // so the time at which the job acquired the key is unknown.
-            CheckDisjoint([
+            CheckDisjoint(record, [
                 .. key.Where(pair => pair.Requested.Created && !pair.Call.FoundInLog)
                     .Select(pair =>
                         HoldInterval(record, pair.Call, pair.Requested, openLease, DefaultAge(settings[key.Key.Queue], pair.Call))
@@ -48,19 +49,31 @@ public static class UniqueChecker
         }
     }
 
-    private static void CheckDisjoint(List<(long FromNs, double ToNs, Operation Call)> holds)
+    private static void CheckDisjoint(RunRecord record, List<Hold> holds)
     {
-        holds.RemoveAll(hold => hold.ToNs <= hold.FromNs);
-        holds.Sort(static (left, right) => left.FromNs.CompareTo(right.FromNs));
-        for (int i = 1; i < holds.Count; i++)
+        var open = new List<Hold>();
+        foreach (Hold hold in holds.Where(hold => hold.ToNs > hold.FromNs).OrderBy(hold => hold.FromNs))
         {
+            open.RemoveAll(other => other.ToNs <= hold.FromNs);
+            Hold? rival = open.Find(other => !MayTakeKey(record, hold, other) && !MayTakeKey(record, other, hold));
             Require.That(
-                holds[i].FromNs >= holds[i - 1].ToNs,
-                $"P4: {holds[i].Call} created a job at {holds[i].FromNs} ns while {holds[i - 1].Call} holds the key "
-                    + $"until {holds[i - 1].ToNs:0}"
+                rival is null,
+                $"P4: {hold.Call} created a job at {hold.FromNs} ns while {rival?.Call} holds the key until {rival?.ToNs:0}"
             );
+            open.Add(hold);
         }
     }
+
+    /// <summary>Returns whether a job is a later version of one that may have been leased, and so takes its key.</summary>
+    private static bool MayTakeKey(RunRecord record, Hold version, Hold holder) =>
+        record.IsVersion(version.Call, version.Requested)
+        && holder.Requested.IsInLine
+        && holder.Job.Sequence < version.Job.Sequence
+        && (
+            record.Truth?.GrantsByJob[holder.Job].Any(grant => grant.Index <= version.Call.Index)
+            ?? record.GrantsByJob[holder.Job].Any(pair => pair.Call.Index <= version.Call.Index)
+                || record.MayHaveLostLease(version.Call)
+        );
 
     /// <summary>
     /// Returns the shortest default expiry that a job of this call may have inherited from its queue, or null if there is none.
@@ -72,7 +85,7 @@ public static class UniqueChecker
     /// Returns the interval on the harness clock during which the job definitely holds its unique key: from the return of its
     /// enqueue until the earliest event that may release the key.
     /// </summary>
-    private static (long FromNs, double ToNs, Operation Call) HoldInterval(
+    private static Hold HoldInterval(
         RunRecord record,
         Operation call,
         RequestedJob asked,
@@ -90,7 +103,7 @@ public static class UniqueChecker
             to = call.InvokedNs;
         foreach (Operation deletion in record.QueueOperationsAffecting(OperationKind.DeleteQueue, asked.Job!.Value.Key()))
             to = Math.Min(to, deletion.InvokedNs);
-        return (call.ReturnedNs, to, call);
+        return new Hold(call.ReturnedNs, to, call, asked);
     }
 
     private static double EndOfHold(
@@ -211,4 +224,9 @@ public static class UniqueChecker
                 )
             )
         );
+
+    private sealed record Hold(long FromNs, double ToNs, Operation Call, RequestedJob Requested)
+    {
+        public JobId Job => Requested.Job!.Value.Key();
+    }
 }

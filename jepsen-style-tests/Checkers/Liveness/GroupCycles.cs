@@ -13,6 +13,15 @@ public static class GroupCycles
     /// <param name="jobs">The jobs of a shard in which no job can run any more.</param>
     public static (ModelJob Holder, Exemption Exemption)? Find(IEnumerable<ModelJob> jobs)
     {
+        ModelJob[] blocked = [.. jobs.Where(job => job.State == JobState.Blocked)];
+        foreach (ModelJob version in blocked.Where(job => job.Reason == JobReason.Predecessor))
+        {
+            Require.That(
+                !Reachable(version, Awaited).Contains(version),
+                $"P11: job {version.Sequence} of queue {version.Queue.Name} waits for an earlier version, which waits for it"
+            );
+        }
+
         ModelJob[] holders = [.. jobs.Where(job => job is { HasGroupSlot: true, AwaitsDependencies: true })];
         foreach (ModelJob holder in holders)
         {
@@ -37,10 +46,19 @@ public static class GroupCycles
             Reachable(waiting, Awaited)
                 .Where(job => job is { State: JobState.Blocked, Reason: JobReason.None })
                 .SelectMany(job => holders.Where(holder => holder.Queue == job.Queue && holder.Group == job.Group));
-    }
 
-    private static IEnumerable<ModelJob> Awaited(ModelJob job) =>
-        job.State == JobState.Blocked ? job.Unmet.Keys.Select(dependency => dependency.Job).OfType<ModelJob>() : [];
+        IEnumerable<ModelJob> Awaited(ModelJob job) =>
+            job switch
+            {
+                { State: not JobState.Blocked } => [],
+                { Reason: JobReason.Predecessor } => blocked.Where(other =>
+                    other is { WindowEnd: null, IsExternal: false, Origin: null }
+                    && (other.Queue, other.Key) == (job.Queue, job.Key)
+                    && other.Sequence < job.Sequence
+                ),
+                _ => job.Unmet.Keys.Select(dependency => dependency.Job).OfType<ModelJob>(),
+            };
+    }
 
     private static HashSet<ModelJob> Reachable(ModelJob start, Func<ModelJob, IEnumerable<ModelJob>> next)
     {

@@ -37,7 +37,8 @@ internal sealed class HistoryBuilder
         string? group = null,
         int? after = null,
         bool runsAfterFailure = false,
-        bool external = false
+        bool external = false,
+        ConflictChoice onConflict = ConflictChoice.Return
     ) =>
         Add(
             new Operation
@@ -59,6 +60,7 @@ internal sealed class HistoryBuilder
                         UniqueKey = unique,
                         Until = until,
                         WindowMs = windowMs,
+                        OnConflict = onConflict,
                         DelayMs = delayMs,
                         Retry = retry,
                         Group = group,
@@ -130,7 +132,8 @@ internal sealed class HistoryBuilder
         string? body = null,
         bool replayed = false,
         long? expiresAtMs = null,
-        long? runAtMs = null
+        long? runAtMs = null,
+        bool dead = false
     ) =>
         Add(
             new Operation
@@ -144,6 +147,7 @@ internal sealed class HistoryBuilder
                 Job = Job(job),
                 Fence = (ulong)fence,
                 DelayMs = delayMs,
+                Dead = dead,
                 NewPayload = newPayload,
                 RunAtMs = runAtMs,
                 IdempotencyKey = key,

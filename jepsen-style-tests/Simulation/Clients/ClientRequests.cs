@@ -80,6 +80,15 @@ internal sealed partial class ClientRequests(
             StepKind.ContinueWork when shared.AnyGrant(random) is { } grant => ContinueWork(grant),
             StepKind.Wait when shared.AnyGrant(random) is { } grant => UseLease(grant),
             StepKind.Complete when UsesLongJobs && shared.AnyJobToComplete(random) is { } job => Complete(job),
+            StepKind.EnqueueVersion => EnqueueVersion(),
+            StepKind.EnqueueEvents => EnqueueEvents(),
+            StepKind.FinishOrKill when shared.TakeLatestGrant() is { } grant => FinishOrKill(grant),
+            StepKind.HandleDeath when shared.TakeKilledJob(random) is { } job => CancelOrRetry(
+                OneIn(4) ? OperationKind.Cancel : OperationKind.Retry,
+                job,
+                version: null
+            ),
+            StepKind.PutOnDead => PutOnDead(),
             _ => Enqueue(1),
         };
     }

@@ -16,6 +16,7 @@ internal sealed class ClientShared(TokenClient? tokens = null)
     private readonly List<(JobId Job, long? Version)> _unique = [];
     private readonly List<(JobId Job, long? Version)> _finished = [];
     private readonly List<(JobId Job, long? Version)> _flows = []; // jobs with dependencies or dependents
+    private readonly List<JobId> _killed = [];
     private readonly Dictionary<JobId, string> _replaced = [];
     private readonly List<Prepared> _keyed = [];
     private readonly List<Prepared> _lost = [];
@@ -70,6 +71,8 @@ internal sealed class ClientShared(TokenClient? tokens = null)
             _jobs.Add((seen, found.Version));
         if (MayHaveFinished(operation))
             _finished.Add((operation.Job!.Value, operation.Found?.Version));
+        if (operation is { Dead: true, TokenAccepted: true, Job: { } killed })
+            _killed.Add(killed);
         LearnLongJobs(operation);
         foreach (Operation row in operation.Rows)
         {
@@ -174,6 +177,16 @@ internal sealed class ClientShared(TokenClient? tokens = null)
             return null;
         _grants.RemoveAt(_grants.Count - 1);
         return latest;
+    }
+
+    /// <summary>Removes and returns a job that a nack has declared dead, or null if there is none.</summary>
+    public JobId? TakeKilledJob(SplitMix64 random)
+    {
+        if (_killed.Count == 0)
+            return null;
+        JobId job = _killed[(int)random.NextBelow(_killed.Count)];
+        _killed.Remove(job);
+        return job;
     }
 
     public Grant? TakeGrant(SplitMix64 random)

@@ -40,6 +40,19 @@ internal enum StepKind
     EnqueueExternal,
     Complete,
 
+    /// <summary>Enqueues a job that replaces the holder of one of two keys.</summary>
+    EnqueueVersion,
+
+    /// <summary>Enqueues up to three jobs of one group.</summary>
+    EnqueueEvents,
+
+    /// <summary>Acks, reschedules or kills the job of the latest lease.</summary>
+    FinishOrKill,
+
+    /// <summary>Retries or cancels a job that a client has killed.</summary>
+    HandleDeath,
+    PutOnDead,
+
     /// <summary>
     /// Enqueues one batch of a <c>Burst</c>: many jobs that share the same run time, expiry, unique key window and retention.
     /// </summary>

@@ -42,6 +42,9 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// <summary>One run in this many has long jobs.</summary>
     private const long LongJobsOneIn = 2;
 
+    /// <summary>One run in this many has work whose order matters.</summary>
+    private const long OrderedWorkOneIn = 3;
+
     /// <summary>The average interval between a client's schedule changes, long enough for schedules to fire in between.</summary>
     private const long SchedulingMs = 8_000;
 
@@ -108,6 +111,9 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// </summary>
     public bool HasLongJobs { get; init; }
 
+    /// <summary>Whether clients often replace running jobs, and kill, hold and retry the jobs of groups.</summary>
+    public bool HasOrderedWork { get; init; }
+
     public static IReadOnlyList<string> Schedules { get; } = ["steady", "s1", "s2"];
 
     /// <summary>The queue that receives the jobs of recurring schedules.</summary>
@@ -160,6 +166,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
             UsesTokens = generated.Settings.StateHighWaterPages == 0 && streams.Open("tokens").NextBelow(TokensOneIn) == 0,
             UsesQuotas = generated.Settings.StateHighWaterPages == 0 && streams.Open("quotas").NextBelow(QuotasOneIn) == 0,
             HasLongJobs = streams.Open("long jobs").NextBelow(LongJobsOneIn) == 0,
+            HasOrderedWork = streams.Open("ordered work").NextBelow(OrderedWorkOneIn) == 0,
         };
         SplitMix64 random = streams.Open("burst");
         return random.NextBelow(BurstOneIn) == 0 && Burst.HasCapacity(generated.Settings)
@@ -217,6 +224,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
             SplitMix64 limiting = streams.Open("limiting steps", client);
             SplitMix64 scheduling = streams.Open("scheduling steps", client);
             SplitMix64 continuing = streams.Open("long job steps", client);
+            SplitMix64 ordering = streams.Open("ordered steps", client);
             int index = 0;
             int hurried = 0;
             for (long ms = 0; ms < durationMs; index++)
@@ -225,7 +233,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
                 if (hurried-- > 0)
                     think %= HurriedThinkMs;
                 ms += think + 1;
-                StepKind kind = Operating(Continuing(DrawKind(own), continuing), operating);
+                StepKind kind = Operating(Ordering(Continuing(DrawKind(own), continuing), ordering), operating);
                 if (Limits && limiting.NextBelow(25) == 0)
                     kind = StepKind.Limit;
                 if (HasSchedules && scheduling.NextBelow(SchedulingMs) < ThinkMs)
@@ -270,7 +278,8 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
         $"{Clients} clients, {Queues} queues, think {ThinkMs} ms, big {BigPercent} %, {LeftOut.Count} steps skipped, "
         + $"{(Operates ? "purges, " : "")}{(Limits ? "limits, " : "")}{(HasSchedules ? "schedules, " : "")}"
         + $"{(TakesBackups ? "backups, " : "")}{(UsesTokens ? "tokens, " : "")}{(UsesQuotas ? "quotas, " : "")}"
-        + $"{(HasLongJobs ? "long jobs, " : "")}{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
+        + $"{(HasLongJobs ? "long jobs, " : "")}{(HasOrderedWork ? "ordered work, " : "")}"
+        + $"{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
 
     /// <summary>
     /// Picks the average pause between a client's calls, in ms. One seed in four gets short pauses. In the others, clients make
@@ -314,6 +323,21 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
                 < 13 => StepKind.EnqueueExternal,
                 < 16 => StepKind.Complete,
                 < 20 => StepKind.Lease,
+                _ => generated,
+            };
+
+    /// <summary>Replaces half of the client steps with those of work whose order matters.</summary>
+    private StepKind Ordering(StepKind generated, SplitMix64 random) =>
+        !HasOrderedWork
+            ? generated
+            : random.NextBelow(80) switch
+            {
+                < 8 => StepKind.EnqueueVersion,
+                < 12 => StepKind.EnqueueEvents,
+                < 26 => StepKind.FinishOrKill,
+                < 30 => StepKind.HandleDeath,
+                < 31 => StepKind.PutOnDead,
+                < 40 => StepKind.Lease,
                 _ => generated,
             };
 

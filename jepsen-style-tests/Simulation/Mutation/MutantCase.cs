@@ -4,7 +4,7 @@ namespace RaftQueue.Simulation;
 
 /// <summary>A mutant (a deliberate bug) and the runs that should catch it.</summary>
 /// <param name="Expected">
-/// The violation that counts as catching the mutant: the id of a checked property (P1 to P24), or part of the text of a server
+/// The violation that counts as catching the mutant: the id of a checked property (P1 to P26), or part of the text of a server
 /// invariant. Null accepts any property or invariant.
 /// </param>
 /// <param name="Seeds">The number of seeds to try, starting at 1.</param>

@@ -228,6 +228,14 @@ internal static class Shapes
             return run with { Workload = run.Workload with { Limits = true } };
         };
 
+    /// <summary>Adds replacements of running jobs, and groups whose jobs die.</summary>
+    public static Func<ulong, RunCase> WithOrderedWork(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with { Workload = run.Workload with { HasOrderedWork = true } };
+        };
+
     /// <summary>Adds recurring schedules.</summary>
     public static Func<ulong, RunCase> Scheduling(Func<ulong, RunCase> shape) =>
         seed =>

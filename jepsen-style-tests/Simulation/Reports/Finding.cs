@@ -5,7 +5,7 @@ namespace RaftQueue.Simulation;
 
 /// <summary>One violation found in a run.</summary>
 /// <param name="Property">
-/// The id of the violated guarantee (P1 to P24), "invariant" for an invariant of the server itself, or else the exception's type.
+/// The id of the violated guarantee (P1 to P26), "invariant" for an invariant of the server itself, or else the exception's type.
 /// </param>
 /// <param name="Message">What was observed.</param>
 /// <param name="Location">The stack trace.</param>
@@ -27,7 +27,7 @@ internal sealed record Finding(string Property, string Message, string Location)
     public bool IsInvariant => Property == InvariantName;
 
     /// <summary>
-    /// Whether this violates a guaranteed property (P1 to P24) or a server invariant, as opposed to being an unexpected
+    /// Whether this violates a guaranteed property (P1 to P26) or a server invariant, as opposed to being an unexpected
     /// exception. Only such findings count as catching a mutant.
     /// </summary>
     public bool IsNamed => IsInvariant || (Property.Length is 2 or 3 && Property[0] == 'P' && char.IsAsciiDigit(Property[1]));

@@ -15,7 +15,7 @@ internal sealed record RunVerdict(IReadOnlyList<Finding> Findings, string Report
     public bool Failed => Findings.Count > 0;
 
     /// <summary>
-    /// The id of the first violated guarantee (P1 to P24), "invariant" for a server invariant, or else the exception's type; null
+    /// The id of the first violated guarantee (P1 to P26), "invariant" for a server invariant, or else the exception's type; null
     /// if the run passed.
     /// </summary>
     public string? Property => Findings.Count == 0 ? null : Findings[0].Property;

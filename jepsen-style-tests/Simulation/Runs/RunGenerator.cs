@@ -119,6 +119,7 @@ internal static class RunGenerator
             Operates = operates,
             Limits = limits,
             HasLongJobs = longJobs,
+            HasOrderedWork = thinkMs % 3 == 0,
             TakesBackups = Workload.CanBackUp(plan.Shards, settings) && thinkMs % 2 == 0,
             HasSchedules = schedules && settings.MaxQueues == new ReplicatedSettings().MaxQueues,
         };

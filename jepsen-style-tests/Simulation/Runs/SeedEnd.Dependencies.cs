@@ -42,14 +42,15 @@ internal sealed partial class SeedEnd
     private bool BreakGroupCycles()
     {
         List<(JobId Id, JobSnapshot State)> blocked = FindJobs(new ModelFilter { States = [JobState.Blocked] });
-        if (!blocked.Exists(job => job.State.Reason == JobReason.None))
+        if (!blocked.Exists(job => job.State.Reason is JobReason.None or JobReason.Predecessor))
             return false;
         bool hasCycle = false;
         foreach (ShardGroundTruth shard in Replay(ended: false)?.Shards ?? [])
         {
             if (GroupCycles.Find(shard.Jobs) is not var (holder, exemption))
                 continue;
-            Cancel(blocked.Single(job => job.Id.Shard == shard.Shard && job.Id.Sequence == holder.Sequence).Id);
+            JobId id = blocked.Single(job => job.Id.Shard == shard.Shard && job.Id.Sequence == holder.Sequence).Id;
+            CancelOrRetry(OperationKind.Cancel, id);
             tally.Exemptions.Count(exemption);
             hasCycle = true;
         }
@@ -57,12 +58,12 @@ internal sealed partial class SeedEnd
         return hasCycle;
     }
 
-    private void Cancel(JobId id)
+    private void CancelOrRetry(OperationKind kind, JobId id)
     {
         SimulatedNode node = cluster.Nodes[history.NextId % cluster.Nodes.Count];
-        Operation cancel = New(node, OperationKind.Cancel, "", id);
-        cancel.Shard = id.Shard;
-        Complete(node, cancel, ClientCommands.CancelOrRetry(cancel));
+        Operation call = New(node, kind, "", id);
+        call.Shard = id.Shard;
+        Complete(node, call, ClientCommands.CancelOrRetry(call));
     }
 
     /// <summary>
@@ -75,7 +76,7 @@ internal sealed partial class SeedEnd
         List<(JobId Id, JobSnapshot State)> blocked = FindJobs(new ModelFilter { States = [JobState.Blocked] });
         blocked.RemoveAll(job => job.State.Reason != JobReason.Dependency);
         foreach ((JobId id, _) in blocked)
-            Cancel(id);
+            CancelOrRetry(OperationKind.Cancel, id);
         tally.Exemptions.Count(Exemption.RetriedWithoutDependency, blocked.Count);
         return blocked.Count > 0;
     }

@@ -135,6 +135,7 @@ internal sealed partial class SeedEnd(
             workload.QueueNames.Any(name => Counts(name).Unfinished > 0)
             || HasPendingWork()
             || EndExternalJobs()
+            || ReleaseHeldGroups()
             || BreakGroupCycles()
             || CancelBlockedJobs()
         );
@@ -221,6 +222,7 @@ internal sealed partial class SeedEnd(
             Behind.Add(shard.Backlog);
             tally.Steered.Add(shard.Coverage);
             RunTally.Count(tally.Accepted, "schedule firings", shard.Fired.Count);
+            RunTally.Count(tally.Healed, "failed jobs that stayed for three weeks", shard.FailedJobsKept);
         }
 
         foreach (Operation call in history.Operations)

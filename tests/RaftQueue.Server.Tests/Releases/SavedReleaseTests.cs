@@ -8,7 +8,7 @@ namespace RaftQueue.Server.Tests.Releases;
 
 /// <summary>Opens the directories and backups of real clusters of each release. See tests/releases/README.md.</summary>
 [Trait("Category", "Long")]
-public sealed class SavedReleaseTests(SavedReleaseTests.TodaysWorkers today) : IClassFixture<SavedReleaseTests.TodaysWorkers>
+public sealed partial class SavedReleaseTests(SavedReleaseTests.TodaysWorkers today) : IClassFixture<SavedReleaseTests.TodaysWorkers>
 {
     private const int AutomaticVersion = 4;
 
@@ -40,7 +40,7 @@ public sealed class SavedReleaseTests(SavedReleaseTests.TodaysWorkers today) : I
             Api.WaitUntil($"the version is {expected}", () => (int?)node.Get("/v1/cluster")["clusterVersion"] == expected);
         if (isRestored)
             AssertLeasesHaveExpired(release);
-        await AssertSavedResponsesAsync(release);
+        await AssertSavedResponsesAsync(release, release.Saved.Exchanges);
         AssertSavedHashes(release);
         await AssertProtocolsContinueAsync(release);
 
@@ -64,9 +64,9 @@ public sealed class SavedReleaseTests(SavedReleaseTests.TodaysWorkers today) : I
             .SelectMany(saved => saved.Response![list]!.AsArray())!;
 
     /// <summary>Each node serves a third of the reads. The other requests follow, because they leave audit entries.</summary>
-    private static async Task AssertSavedResponsesAsync(OpenedRelease release)
+    private static async Task AssertSavedResponsesAsync(OpenedRelease release, IEnumerable<Exchange> expected)
     {
-        ILookup<bool, Exchange> byIsRead = release.Saved.Exchanges.ToLookup(saved =>
+        ILookup<bool, Exchange> byIsRead = expected.ToLookup(saved =>
             saved.Request is { Method: "GET", Token: null }
         );
         var differences = new ConcurrentQueue<string>();

@@ -347,4 +347,16 @@ public enum Mutant
 
     /// <summary>A release that waits for other jobs uses up an attempt.</summary>
     WaitUsesAnAttempt,
+
+    /// <summary>The replacement of a running job starts without waiting for it.</summary>
+    SuccessorDoesNotWait,
+
+    /// <summary>A job that died of failures is removed after two weeks.</summary>
+    FailedJobIsRemoved,
+
+    /// <summary>A retried dead job joins the end of its group.</summary>
+    RetriedJobLosesItsPlace,
+
+    /// <summary>A group continues after the death of its job, although the queue has <c>onDead: hold</c>.</summary>
+    DeadJobFreesHeldGroup,
 }

@@ -1,6 +1,7 @@
 using RaftQueue.Checkers;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 

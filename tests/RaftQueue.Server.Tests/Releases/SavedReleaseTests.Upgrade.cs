@@ -90,7 +90,7 @@ public sealed partial class SavedReleaseTests
             string holder = release.Saved.Names[$"{stage}-unique-leased"];
             const string Replace = "'payload':'latest','unique':{'key':'running','onConflict':'replace'}";
             string successor = IdOf(release.Api.Post($"/v1/queues/{stage}-unique-running/jobs", Replace));
-            Assert.Equal(holder, (string?)release.Api.Job(successor)["predecessor"]);
+            Assert.Equal("blocked", (string?)release.Api.Job(successor)["state"]);
             yield return (holder, successor);
         }
     }

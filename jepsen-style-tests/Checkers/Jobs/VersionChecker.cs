@@ -58,6 +58,19 @@ public static class VersionChecker
                 record.MayHaveBeenRevived(earlier, JobState.Dead, lease.Index, call.Index),
                 $"P25: {grant} was granted at {call.Index}, after a later version: {version}"
             );
+            Require.That(
+                !IsOutdated(record, earlier, version, call) || record.MayHaveBeenRetriedById(earlier, lease.Index, call.Index),
+                $"P25: a bulk retry led to {grant} at {call.Index}, although a later version had succeeded: {version}"
+            );
         }
     }
+
+    /// <summary>Returns whether an earlier version was dead when a later one succeeded, which preceded the given lease.</summary>
+    private static bool IsOutdated(RunRecord record, JobId earlier, Grant version, Operation lease) =>
+        record.EnqueuesByJob[earlier].Any(pair => pair.Requested.Created && record.IsVersion(pair.Call, pair.Requested))
+        && record.SuccessesOf(version.Job.Key()).Any(call => call.Index < lease.Index)
+        && !record.MayHaveBeenAckedLate(version.Job.Key())
+        && !record.Edges[earlier].Any()
+        && !record.CallsByJob[earlier].Any(call => call.Kind == OperationKind.Cancel)
+        && !record.BulkChangesAffecting(BulkAction.Cancel, earlier).Any();
 }

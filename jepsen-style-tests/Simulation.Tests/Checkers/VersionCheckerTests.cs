@@ -44,6 +44,20 @@ public sealed class VersionCheckerTests
     }
 
     [Theory]
+    [InlineData(OperationKind.Redrive, "a later version had succeeded")]
+    [InlineData(OperationKind.Retry, null)]
+    public void ARedriveSkipsAnOutdatedVersion(OperationKind revival, string? finding)
+    {
+        ReplaceRunningJob();
+        _history.OnLease(OperationKind.Nack, 1, (40, 41), 4, 1, dead: true);
+        _history.Lease(2, (50, 51), 5, 2);
+        _history.Ack(2, (60, 61), 6, 2);
+        _history.OnLease(revival, 1, (70, 71), 7, 0);
+        _history.Lease(1, (80, 81), 8, 3);
+        Expect(finding, VersionChecker.Check);
+    }
+
+    [Theory]
     [InlineData(true, ConflictChoice.Replace, null)]
     [InlineData(false, ConflictChoice.Replace, "holds the key")]
     [InlineData(true, ConflictChoice.Return, "holds the key")]
@@ -58,7 +72,7 @@ public sealed class VersionCheckerTests
 
     private void ReplaceRunningJob()
     {
-        _history.Enqueue(1, (10, 11), 1, unique: "k");
+        _history.Enqueue(1, (10, 11), 1, unique: "k", onConflict: ConflictChoice.Replace);
         _history.Lease(1, (20, 21), 2, 1);
         _history.Enqueue(2, (30, 31), 3, unique: "k", onConflict: ConflictChoice.Replace);
     }

@@ -5,14 +5,18 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>The reference model's commands that need no lease token: enqueue, lease, cancel and queue settings.</summary>
 public sealed partial class JobModel
 {
-    public string Enqueue(string name, bool single, IReadOnlyList<PlainJob> specs, (Int128 Key, Int128 Body)? key)
+    public string Enqueue(string name, bool single, IReadOnlyList<PlainJob> specs, (Int128 Key, Int128 Body)? key, bool requiresQueue = false)
     {
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string response))
             return response;
         if (specs.Any(HasForbiddenDependency))
             return Forbidden();
+        requiresQueue &= Gates.HasPermanentQueues;
+        if (requiresQueue && Queue(name) is null)
+            return Head(ResultCode.QueueNotFound);
         (ResultCode code, string rows) = EnqueueAll(name, single, specs);
+        Queue(name)?.IsPermanent |= requiresQueue && code == ResultCode.Ok;
         return code == ResultCode.Ok ? Accept(key, rows) : Head(code) + rows;
     }
 
@@ -33,9 +37,7 @@ public sealed partial class JobModel
         List<string> missing = Missing(queue, specs);
         if (missing.Count > 0)
             return (ResultCode.JobNotFound, Rows(missing));
-        List<ModelFollowUp?> list = _firing is null ? [.. specs.Select(spec => new ModelFollowUp(name, spec))] : [];
-        foreach ((int position, ModelJob? holder) in Replacements(freed: null).Conflicts(list, held: []))
-            conflicts.Add($"{position} {ResultCode.UniqueConflict} {holder?.Sequence}");
+        conflicts = _firing is null ? ReplacementConflicts(name, specs) : [];
         if (conflicts.Count > 0)
             return (ResultCode.UniqueConflict, Rows(conflicts));
         if (ExceededQuota([name]) is var (exceeded, _))
@@ -60,15 +62,28 @@ public sealed partial class JobModel
 
     private (ModelJob Job, bool Created, bool? Replaced) EnqueueOne(ModelQueue queue, PlainJob spec, ulong owner)
     {
-        string? unique = KeyOf(queue, spec);
+        ModelKey? unique = KeyOf(queue, spec);
         ModelJob? holder = unique is null || spec.StoredAs is not null ? null : Holder(queue, unique);
         if (holder is not null && TrySupersede(holder, spec))
             holder = null;
+        if (holder is not null && Lines.Succeeds(spec, holder))
+        {
+            holder.HoldsKey = false;
+            holder = null;
+            Coverage.Add("successors of a leased holder");
+        }
+
         bool? replaced =
             holder is not null && spec.OnConflict == ConflictChoice.Replace ? !spec.IsDead && Replace(holder, spec, owner) : null;
         if (replaced == false && holder!.WaitsToRun)
-            return EnqueueOne(queue, spec.StoreAs(JobState.Dead) with { Error = ModelReplacements.Error }, owner);
-        return (holder ?? Create(queue, spec, unique, owner), holder is null, replaced);
+        {
+            string error = ProtectsMessages(holder, spec) ? ModelReplacements.MessagesError : ModelReplacements.Error;
+            return EnqueueOne(queue, spec.StoreAs(JobState.Dead) with { Error = error }, owner);
+        }
+
+        ModelJob job = holder ?? Create(queue, spec, unique?.Text, owner);
+        Enqueued?.Invoke(spec, job, holder is null || replaced == true);
+        return (job, holder is null, replaced);
     }
 
     public string Lease(
@@ -136,12 +151,12 @@ public sealed partial class JobModel
         for (bool behind = HasTimerBacklog; behind && overdueBudget > 0 && queue.FirstDue(Now) is { } due; overdueBudget--)
             FireTimer(_jobs[due], BecomesDueAt);
         if (LeasesLeft(queue) > 0)
-            Nominate(queue);
+            Reservations.Nominate(queue);
         for (ModelJob? last = null; request.HasRoom && LeasesLeft(queue) > 0 && NextReady(queue) is { } job; last = job)
         {
             if (Limits.Outranks(last, job))
             {
-                Nominate(queue);
+                Reservations.Nominate(queue);
                 continue;
             }
 
@@ -216,7 +231,7 @@ public sealed partial class JobModel
             return Head(ResultCode.JobNotFound);
         if (ifVersion is { } version && version != job.Version)
             return Head(ResultCode.VersionMismatch);
-        if (job.State is JobState.Succeeded or JobState.Dead)
+        if (job is { State: JobState.Succeeded or JobState.Dead, HoldsGroup: false })
             return Head(ResultCode.WrongState);
         if (force && job.State == JobState.Leased)
             ForceCancel(job);
@@ -236,6 +251,8 @@ public sealed partial class JobModel
         bool created = Queue(name) is null;
         if (created && _queues.Count >= Settings.MaxQueues)
             return Head(ResultCode.TooManyQueues);
+        if (patch["onDead"] is not null && !Gates.HoldsGroupsAtDeadJobs)
+            return Head(ResultCode.InvalidCommand);
         if (AddsForbiddenLimit(Queue(name), patch))
             return Forbidden();
         string? target = patch["deadLetterQueue"] as string;
@@ -253,10 +270,11 @@ public sealed partial class JobModel
         ChangeSettings(queue.Settings, replaceAll, patch);
         ChangeDeadLetterQueue(queue, previousTarget);
         queue.FormerGroupConcurrency.Add((previousConcurrency, Now));
-        ChangeLimits(queue, limits);
+        Reservations.ChangeLimits(queue, limits);
         ChangeRate(queue);
         ScheduleAdmission(queue, previousConcurrency);
         TrimLater(queue);
+        Configured?.Invoke(queue);
         return Accept(key, Rows([$"{created} {TextOf(queue)}"]));
     }
 
@@ -265,7 +283,7 @@ public sealed partial class JobModel
         Granting?.Invoke(job);
         Groups.MembersAfter(job).ToList().ForEach(InvalidateExpiredToken);
         Limits.Start(job);
-        RecordOvertaking(job);
+        Reservations.RecordOvertaking(job);
         RemoveFromLists(job, usesTurn: true);
         job.BorrowsGroupSlot = job is { Group: not null, HasGroupSlot: false };
         if (job.BorrowsGroupSlot)
@@ -275,6 +293,7 @@ public sealed partial class JobModel
         job.DiesAtIfReleased = job.HasBegun ? null : job.DiesAt;
         job.DiesAt = null;
         job.AllowsLateAck = false;
+        job.Mailbox.Awaited = null;
         job.StartedThisRun = true;
         job.Attempt++;
         job.HasKeptSlotForWait = job.HasYieldedSlot = false;
@@ -289,8 +308,8 @@ public sealed partial class JobModel
             Now + (leaseMs ?? job.Queue.Settings.Default("leaseMs") ?? Settings.DefaultLeaseMs),
             job.LatestEnd
         );
-        if (job.Spec.Until == UniqueUntil.Leased && job.Spec.Key is not null)
-            ReleaseKey(job);
+        job.HoldsKey &= !job.HoldsKeyUntilLeased;
+        job.KeepsPlace = false;
         if (job.Attempts.Count == JobLimits.RetainedAttempts && !IsMergeable(job.Attempts[^1]))
             DisplaceAttempt(job);
         job.Attempts.Add(
@@ -351,11 +370,12 @@ public sealed partial class JobModel
             CancelRequested = spec.StoredAs == JobState.Cancelled,
             Owner = owner,
             FiredBy = _firing,
-            ScheduledFor = _firing is null ? null : _firedFor,
+            ScheduledFor = _firing is not null ? _firedFor : spec.Schedule is null ? null : spec.ScheduledForMs,
+            HoldsKey = unique is not null && !empty && spec.StoredAs is null,
+            IsReplacement = Lines.IsVersion(spec),
         };
         _jobs.Add(job.Sequence, job);
-        if (unique is not null && !empty && spec.StoredAs is null)
-            TakeKey(job);
+        queue.UpdateKeyed(job);
         queue.Enqueued++;
         JobState? end = spec.IsDead ? JobState.Dead : Depend(job, Resolve(spec.DependsOn), spec.RunsAfterFailure);
         job.RunAt = job.Debounce(RunAt(spec.DelayMs, spec.RunAtMs, settings.Default("delayMs")), spec.MaxDelayMs, Now);
@@ -389,20 +409,23 @@ public sealed partial class JobModel
     {
         if (holder.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked))
             return false;
-        if (spec.IsExternal && !holder.IsExternal)
+        if ((spec.IsExternal && !holder.IsExternal) || ProtectsMessages(holder, spec))
             return false;
         if (ModelReplacements.AddedBy(spec, Resolve(spec.DependsOn), holder) is not { } added)
             return false;
         Coverage.AddLongJob(holder, "replacement");
-        StartOverIfChanged(holder, spec, (string?)holder.Queue.Settings.Complete(spec.Content)["type"], "a replacement");
+        if (holder.DiffersFrom(spec, holder.Queue.TypeOf(spec)))
+            StartOver(holder, MessageChoice.None, "a replacement");
         JobState? end = Depend(holder, added, spec.RunsAfterFailure);
         long runAt = RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs"));
         runAt = holder.Debounce(runAt, spec.MaxDelayMs, Now);
-        bool isNewlyBlocked = added.Count > 0 && holder.AwaitsDependencies;
+        holder.IsReplacement |= Lines.IsVersion(spec) && holder.WindowEnd is null;
+        holder.KeepsPlace &= runAt <= Now;
+        bool isNewlyBlocked = (added.Count > 0 && holder.AwaitsDependencies) || ModelLines.PredecessorOf(holder) is not null;
         bool keepsPosition = runAt <= Now && !isNewlyBlocked && (holder.HasGroupSlot || holder.GroupWaitPosition != 0);
         int priority = (int)(spec.Priority ?? holder.Queue.Settings.Default("priority") ?? 0);
         bool staysReady =
-            runAt <= Now && holder is { State: JobState.Ready, AwaitsDependencies: false } && holder.Priority == priority;
+            runAt <= Now && holder.State == JobState.Ready && !isNewlyBlocked && holder.Priority == priority;
         if (!staysReady && (!keepsPosition || holder.HasGroupSlot))
             RemoveFromLists(holder);
         if (holder.Attempt == 0 && !keepsPosition && holder.Waits.Count == 0)
@@ -449,8 +472,8 @@ public sealed partial class JobModel
         {
             if (specs[i].Key is not { } key || specs[i].OnConflict != ConflictChoice.Reject)
                 continue;
-            ModelJob? holder = queue is null ? null : Holder(queue, key);
-            if (holder is null && !specs.Take(i).Any(earlier => KeyOf(queue, earlier) == key))
+            ModelJob? holder = queue is null ? null : Holder(queue, new(key));
+            if (holder is null && !specs.Take(i).Any(earlier => KeyOf(queue, earlier)?.Text == key))
                 continue;
             conflicts.Add($"{i} {ResultCode.UniqueConflict} {holder?.Sequence}");
         }
@@ -458,19 +481,44 @@ public sealed partial class JobModel
         return conflicts;
     }
 
-    private ModelJob? Holder(ModelQueue queue, string key)
+    private List<string> ReplacementConflicts(string name, IReadOnlyList<PlainJob> specs)
     {
-        ModelJob? holder = _holders.GetValueOrDefault((queue, key));
-        if (holder is not null)
+        var rows = new SortedDictionary<int, string>();
+        List<ModelFollowUp?> list = [.. specs.Select(spec => new ModelFollowUp(name, spec))];
+        foreach ((int position, ModelJob? holder) in Replacements(freed: null).Conflicts(list, held: []))
+            rows.Add(position, $"{position} {ResultCode.UniqueConflict} {holder?.Sequence}");
+        foreach ((int position, PlainJob spec) in specs.Index().Where(one => one.Item.OnConflict == ConflictChoice.Replace))
+        {
+            if (Queue(name) is not { } queue || !Gates.ProtectsMessagesFromReplacement || !Jobs.Any(job => job.Mailbox.IsInUse))
+                break;
+            if (Holder(queue, new(spec.Key!)) is { WaitsToRun: true } holder && ProtectsMessages(holder, spec))
+                rows.TryAdd(position, $"{position} {ResultCode.HasMessages} {holder.Sequence}");
+        }
+
+        return [.. rows.Values];
+    }
+
+    /// <summary>Returns the oldest job that holds a key and is still current, or null if there is none.</summary>
+    internal ModelJob? Holder(ModelQueue queue, ModelKey key)
+    {
+        while (Oldest() is { } holder)
+        {
             SettleClaims(holder);
-        holder = _holders.GetValueOrDefault((queue, key));
-        if (holder is null || !HasTimerBacklog)
-            return holder;
-        Backlog.Keys++;
-        Settle(holder);
-        if (holder.HoldsKey && holder.WindowEnd <= Now)
-            FireTimer(holder, WindowEnds);
-        return _holders.GetValueOrDefault((queue, key));
+            if (holder.HoldsKey && HasTimerBacklog)
+            {
+                Backlog.Keys++;
+                Settle(holder);
+                if (holder.HoldsKey && holder.WindowEnd <= Now)
+                    FireTimer(holder, WindowEnds);
+            }
+
+            if (holder == Oldest())
+                return holder;
+        }
+
+        return null;
+
+        ModelJob? Oldest() => queue.JobsWith(key.Text).FirstOrDefault(job => job.HoldsKey && key.Meets(job.Key, job.Spec.Type));
     }
 
     private ModelQueue AddQueue(string name)

@@ -6,7 +6,7 @@ namespace RaftQueue.Checkers;
 /// <remarks>
 /// An accepted job definitely holds its key from the return of its enqueue until the first call, or the earliest time, that may
 /// release the key according to its <c>until</c> option, which sets how long the key is held. These intervals must be disjoint,
-/// except that a later version takes the key of a job that has been leased. A "duplicate" response must name a job that may hold
+/// except that a later version takes the key of a job that it must wait for. A "duplicate" response must name a job that may hold
 /// the key at that time. Calls reveal this only for some jobs; if the log is known,
 /// <see cref="Model.UniqueWatch"/> checks every change of a job.
 /// </remarks>
@@ -64,16 +64,38 @@ public static class UniqueChecker
         }
     }
 
-    /// <summary>Returns whether a job is a later version of one that may have been leased, and so takes its key.</summary>
+    /// <summary>
+    /// Returns whether a job is a later version that takes the holder's key. It must replace the holder in place instead, unless
+    /// that may be leased, or another job with the key might then run after it.
+    /// </summary>
     private static bool MayTakeKey(RunRecord record, Hold version, Hold holder) =>
         record.IsVersion(version.Call, version.Requested)
         && holder.Requested.IsInLine
         && holder.Job.Sequence < version.Job.Sequence
-        && (
-            record.Truth?.GrantsByJob[holder.Job].Any(grant => grant.Index <= version.Call.Index)
-            ?? record.GrantsByJob[holder.Job].Any(pair => pair.Call.Index <= version.Call.Index)
-                || record.MayHaveLostLease(version.Call)
-        );
+        && (MayHaveBeenLeased(record, holder.Job, version.Call) || MayShareLine(record, holder, version));
+
+    private static bool MayHaveBeenLeased(RunRecord record, JobId job, Operation before) =>
+        record.Truth?.GrantsByJob[job].Any(grant => grant.Index <= before.Index)
+        ?? (record.GrantsByJob[job].Any(pair => pair.Call.Index <= before.Index) || record.MayHaveLostLease(before));
+
+    /// <summary>Returns whether a third job with the key is later than the holder, or may have been unfinished.</summary>
+    private static bool MayShareLine(RunRecord record, Hold holder, Hold version)
+    {
+        bool IsThird(ulong sequence, string queue, string? key) =>
+            sequence != holder.Job.Sequence
+            && sequence < version.Job.Sequence
+            && (queue, key) == (version.Call.Queue, version.Requested.UniqueKey);
+        if (record.Truth is not { } truth)
+            return record.EnqueuesByJob.Any(job =>
+                job.Any(pair => IsThird(job.Key.Sequence, pair.Call.Queue, pair.Requested.UniqueKey))
+            );
+        return truth
+            .Shards[holder.Job.Shard.Value]
+            .Jobs.Where(job => IsThird(job.Sequence, job.Queue.Name, job.Key))
+            .Any(job =>
+                job.Sequence > holder.Job.Sequence || !job.State.IsFinished() || job.FinishedIn >= version.Call.Index.Value
+            );
+    }
 
     /// <summary>
     /// Returns the shortest default expiry that a job of this call may have inherited from its queue, or null if there is none.

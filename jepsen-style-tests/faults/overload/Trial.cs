@@ -74,7 +74,8 @@ internal sealed class Trial : IDisposable
         foreach (ThrottledNode node in Nodes)
             node.Start();
         Settle();
-        Call($"PUT /v1/queues/{Workload.Queue}", "{}");
+        // SQS sends only to a queue that exists, and an empty one exists only while it has a setting.
+        Call($"PUT /v1/queues/{Workload.Queue}", """{"onFull":"reject"}""");
         string jobs = $$"""{"jobs":[{{string.Join(',', Enumerable.Repeat(Row.Workload.Targets.Job, 1000))}}]}""";
         for (int i = 0; i < Row.Workload.Targets.Batches; i++)
             _targets.AddRange(Call("POST /v1/queues/targets/jobs", jobs)["jobs"]!.AsArray().Select(job => $"{job!["id"]}"));

@@ -138,15 +138,13 @@ internal sealed partial class Enqueues(
     {
         queue.Settings.Defaults.ApplyTo(ref spec, _content);
         JobKey key = Keys.Of(queue, spec);
-        long holder = key.IsEmpty || spec.IsCancelled ? 0 : current.FindHolder(queue, key);
+        long holder = key.IsEmpty || spec.IsCancelled ? 0 : Keys.FindHolder(queue, spec);
         if (holder != 0 && _revisions.IsOutdated(holder, spec))
         {
             _revisions.Supersede(queue, holder);
             holder = 0;
         }
 
-        if (Keys.IsVersion(spec) && (holder == 0 || !_jobs.Load(holder).IsReplacement))
-            states.Lines.AdoptUnlisted(queue, key.Text);
         if (holder != 0 && Keys.Succeeds(spec, holder))
         {
             states.Lines.TakeKeyFrom(holder);

@@ -25,8 +25,15 @@ internal sealed class NewJobKeys(ShardState state, KeyLines lines, CurrentJobs c
     }
 
     /// <summary>Returns the slot of the job that holds a job's key, or 0 if it has no key or the key is free.</summary>
-    public long FindHolder(QueueState? queue, scoped in JobSpec spec) =>
-        queue is not null && Of(queue, spec) is { IsEmpty: false } key ? current.FindHolder(queue, key) : 0;
+    public long FindHolder(QueueState? queue, scoped in JobSpec spec)
+    {
+        if (queue is null || Of(queue, spec) is not { IsEmpty: false } key)
+            return 0;
+        long holder = current.FindHolder(queue, key);
+        if (IsVersion(spec) && (holder == 0 || !_jobs.Load(holder).IsReplacement))
+            lines.AdoptUnlisted(queue, key.Text);
+        return holder;
+    }
 
     /// <summary>Returns whether the job becomes the successor of its key's holder. Changes nothing.</summary>
     public bool Succeeds(scoped in JobSpec spec, long holder) =>

@@ -43,11 +43,7 @@ internal sealed class KeyLines(ShardState state, StateChanges states) : JobStore
     }
 
     /// <summary>Returns whether the line of a key has jobs besides the holder.</summary>
-    public bool HasFormerHolders(QueueState queue, ReadOnlySpan<byte> key)
-    {
-        AdoptUnlisted(queue, key);
-        return Next(LineOf(queue.Page.Value, key), after: 0) is not null;
-    }
+    public bool HasFormerHolders(QueueState queue, ReadOnlySpan<byte> key) => Next(LineOf(queue.Page.Value, key), 0) is not null;
 
     /// <summary>Lists an unfinished job that does not hold its key.</summary>
     public void Join(long slot, in JobRecord job)

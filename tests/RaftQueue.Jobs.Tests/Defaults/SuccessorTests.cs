@@ -173,6 +173,18 @@ public sealed class SuccessorTests
     }
 
     [Fact]
+    public void ASuccessorOfJobsFromBeforeTheUpgradeNeedsRoom()
+    {
+        using var q = new DefaultsShard(version: 4);
+        q.Set("maxJobs", 2L);
+        q.Enqueue(Version(1, UniqueUntil.Leased));
+        q.Lease();
+        q.Enqueue(Version(2, UniqueUntil.Leased));
+        q.Shard.ClusterVersion = 5;
+        Assert.Equal(ResultCode.QueueFull, q.Try(CommandType.Enqueue, Bodies.Enqueue("q", single: false, [Version(3)])));
+    }
+
+    [Fact]
     public void AMessageByKeyReachesTheJobThatItsSuccessorWaitsFor()
     {
         using var q = new DefaultsShard();

@@ -28,6 +28,9 @@ internal sealed class MovedJobs(
             return false;
         if (job.IsMoveInFlight || !JobCopies.CanCopy(_state, job))
             return false;
+        // Copies hold no key, so nothing would keep these versions in order.
+        if (!job.State.IsFinished() && (states.Lines.MustWait(job) || states.Lines.SuccessorOf(job) is not null))
+            return false;
         if (
             _state.Settings.Shards == 0
             || (_state.IsOwn(to) && _queues.Find(to) is null && _queues.Count >= _state.Settings.MaxQueues)

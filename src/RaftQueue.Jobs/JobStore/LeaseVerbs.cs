@@ -307,7 +307,12 @@ internal sealed class LeaseVerbs(
         if (!TryEnd(item.Lease, LeaseEnd.Reschedule, item.FollowUps, writer, out JobRecord job, out QueueState queue))
             return;
         // The successor takes the place of the next run, as it would have a moment later. It could otherwise wait forever.
-        if (!job.Has(JobFlags.CancelRequested) && states.Lines.SuccessorOf(job) is not null)
+        // A job with dependents is meant to finish, and they must not start before its work is done.
+        if (
+            !job.Has(JobFlags.CancelRequested)
+            && states.Lines.SuccessorOf(job) is not null
+            && !_state.Dependencies.HasDependents(job.Sequence)
+        )
         {
             Succeed(queue, ref job, LeaseEnd.Reschedule, new AckItem { Lease = item.Lease, Logs = item.Logs });
             followUps.Enqueue(item.FollowUps, item.Lease, writer);

@@ -28,11 +28,12 @@ internal sealed class RetriedKeys(ShardState state, KeyLines lines, CurrentJobs 
         {
             JobRecord holder = _jobs.Load(holderSlot);
             bool isLater = job.Sequence > holder.Sequence;
-            if (!hasLine || !KeyLines.MayHaveLine(holder) || !(isLater ? job.IsReplacement : holder.IsReplacement))
+            bool isOrdered = (isLater ? job.IsReplacement : holder.IsReplacement) || IsHeldBehind(queue, holder, job);
+            if (!hasLine || !KeyLines.MayHaveLine(holder) || !isOrdered)
                 return ResultCode.UniqueConflict;
-            if (isLater)
+            needsKey = isLater && job.IsReplacement;
+            if (needsKey)
                 lines.TakeKeyFrom(holderSlot);
-            needsKey = isLater;
         }
 
         if (needsKey)
@@ -41,6 +42,14 @@ internal sealed class RetriedKeys(ShardState state, KeyLines lines, CurrentJobs 
             lines.Join(slot, job);
         return ResultCode.Ok;
     }
+
+    /// <summary>A holder that cannot start before the dead job has been dealt with must not prevent its retry.</summary>
+    private bool IsHeldBehind(QueueState queue, in JobRecord holder, in JobRecord dead) =>
+        dead.HoldsGroup
+        && queue.Settings.GroupConcurrency == 1
+        && holder.Has(JobFlags.Grouped)
+        && !holder.Has(JobFlags.Started)
+        && _state.NumberOf(_jobs.Rare(holder).Group) == _state.NumberOf(_jobs.Rare(dead).Group);
 
     private JobKey KeyOf(QueueState queue, scoped in RareFields rare) =>
         _state.Gates.DerivesKeysByType && queue.Settings.UniquePointers is not null && DerivedKey.HasForm(rare.UniqueKey)

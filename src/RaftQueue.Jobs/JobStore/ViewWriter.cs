@@ -204,7 +204,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited, KeyLines
         long longestWaiting = queue.Count(JobState.Blocked) == 0 ? 0 : queue.Groups.LongestWaiting;
         if (record.BeginOptional(longestWaiting != 0))
             writer.WriteInt64(_jobs.Load(longestWaiting).Next);
-        if (record.BeginOptional(queue.Record.HeldGroups != 0))
+        if (record.BeginOptional(queue.Record.HeldGroups != 0 && queue.Settings.HoldsGroupsAtDead))
             writer.WriteInt64(queue.Record.HeldGroups);
         if (record.BeginOptional(queue.Record.JobsWithUnreadMessages != 0))
             writer.WriteInt64(queue.Record.JobsWithUnreadMessages);

@@ -100,6 +100,35 @@ public sealed class GroupOrderTests
         Assert.Equal("1 2 3 4", q.Drain());
     }
 
+    [Theory]
+    [InlineData("g", ResultCode.Ok, "1 2")]
+    [InlineData("other", ResultCode.UniqueConflict, "2")]
+    public void ADuplicateThatWaitsForAHeldJobDoesNotPreventItsRetry(string group, ResultCode code, string order)
+    {
+        using DefaultsShard q = Holding();
+        q.Enqueue(new PlainJob { Group = "g", Key = "k" });
+        JobId dead = q.Kill(q.Lease());
+        q.Enqueue(
+            new PlainJob
+            {
+                Payload = "2",
+                Group = group,
+                Key = "k",
+            }
+        );
+        Assert.Equal((code, order), (q.Retry(dead), q.Drain()));
+    }
+
+    [Fact]
+    public void TheResponseThatEndsHoldingCountsNoHeldGroup()
+    {
+        using DefaultsShard q = Holding();
+        Events(q, 1);
+        q.Kill(q.Lease());
+        string response = q.Shard.Run(CommandType.PutQueue, Bodies.PutQueue("q", replaceAll: true, new ModelMap().Write));
+        Assert.Contains("HeldGroups = 0", response, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void AParentHoldsItsGroupWhileItsChildIsRepaired()
     {

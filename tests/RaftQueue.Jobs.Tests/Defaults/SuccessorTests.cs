@@ -185,6 +185,29 @@ public sealed class SuccessorTests
     }
 
     [Fact]
+    public void AJobWithDependentsFinishesItsRunsBeforeItsSuccessor()
+    {
+        using var q = new DefaultsShard();
+        JobId first = q.Enqueue(Version(1));
+        q.Enqueue(new PlainJob { Payload = "9", DependsOn = [Bodies.DependencyOn(first)] });
+        LeaseToken lease = q.Lease();
+        q.Enqueue(Version(3));
+        q.Run(CommandType.Reschedule, Bodies.Reschedule([lease], delayMs: 0, payload: "2"));
+        Assert.Equal("2 3+9", q.Drain());
+    }
+
+    [Fact]
+    public void AMoveDoesNotSeparateVersions()
+    {
+        using var q = new DefaultsShard();
+        q.Enqueue(Version(1, UniqueUntil.Leased));
+        q.Fail(q.Lease());
+        q.Enqueue(Version(2, UniqueUntil.Leased));
+        q.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Move, new ModelFilter { Queue = "q" }, to: "other"));
+        Assert.Equal("1 2", q.Drain());
+    }
+
+    [Fact]
     public void AMessageByKeyReachesTheJobThatItsSuccessorWaitsFor()
     {
         using var q = new DefaultsShard();

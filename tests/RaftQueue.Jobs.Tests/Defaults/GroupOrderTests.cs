@@ -125,8 +125,9 @@ public sealed class GroupOrderTests
         using DefaultsShard q = Holding();
         Events(q, 1);
         q.Kill(q.Lease());
+        Assert.Contains("held groups 1", q.Shard.Replica.Queue("q"), StringComparison.Ordinal);
         string response = q.Shard.Run(CommandType.PutQueue, Bodies.PutQueue("q", replaceAll: true, new ModelMap().Write));
-        Assert.Contains("HeldGroups = 0", response, StringComparison.Ordinal);
+        Assert.DoesNotContain("held groups", response, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -37,7 +37,11 @@ public sealed partial class JobModel
             return false;
         if (operation.Action == BulkAction.MoveBack && operation.Caller?.MayUse(to) == false)
             return false;
-        bool isTied = job.Dependencies.Count > 0 || job.HasDependents || (Gates.KeepsWaitingExternalJobs && job.AwaitsEvent);
+        bool isTied =
+            job.Dependencies.Count > 0
+            || job.HasDependents
+            || job.Mailbox.IsInUse
+            || (Gates.KeepsWaitingExternalJobs && job.AwaitsEvent);
         if (to == job.Queue.Name || job.IsInTransit || isTied || (Gates.KeepsFinishedExternalJobs && job.IsExternal))
             return false;
         if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues))
@@ -48,7 +52,7 @@ public sealed partial class JobModel
         var move = new ModelMove(
             to,
             ViewText.Reference(job.Sequence, job.Queue.Name)!,
-            job.Copy() with
+            job.Copy(Gates) with
             {
                 RunAtMs = runAt,
             },
@@ -57,7 +61,7 @@ public sealed partial class JobModel
         if (!job.State.IsFinished())
             Finish(job, JobState.Cancelled, JobReason.None);
         job.TargetQueue = to;
-        RetainAs(job, JobState.Cancelled, job.RemoveAt, movedTo: null);
+        RetainAs(job, JobState.Cancelled, Retention.TimeAfterAttention(job), movedTo: null);
         job.HasMoved = true;
         _finishedIn = job.Queue;
         if (IsOwn(to))

@@ -24,6 +24,9 @@ public sealed record ModelItem(LeaseToken Token)
     /// <summary>For extends: the new lease duration.</summary>
     public long LeaseMs { get; init; }
 
+    /// <summary>For acks: whether the job ends as cancelled if that was requested.</summary>
+    public bool UnlessCancelled { get; init; }
+
     /// <summary>For nacks: whether the job dies without further retries.</summary>
     public bool Dead { get; init; }
 
@@ -60,4 +63,10 @@ public sealed record ModelItem(LeaseToken Token)
 
     /// <summary>For releases: whether the job also continues if a job in <see cref="DependsOn"/> fails.</summary>
     public bool RunsAfterFailure { get; init; }
+
+    /// <summary>For releases without dependencies: the message that ends the delay.</summary>
+    public ModelMailbox.Position? AwaitMessage { get; init; }
+
+    /// <summary>For reschedules: the positions before which messages are dropped, or null to keep all.</summary>
+    public IReadOnlyList<ModelMailbox.Position>? FirstUnread { get; init; }
 }

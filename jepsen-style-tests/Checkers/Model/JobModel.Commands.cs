@@ -74,9 +74,9 @@ public sealed partial class JobModel
             holder = null;
         if (holder is not null && Lines.Succeeds(spec, holder))
         {
+            Coverage.Add($"successors of a {(holder.WaitsToRun ? "waiting" : "leased")} holder");
             holder.HoldsKey = false;
             holder = null;
-            Coverage.Add("successors of a leased holder");
         }
 
         bool? replaced =
@@ -316,8 +316,8 @@ public sealed partial class JobModel
         );
         job.HoldsKey &= !job.HoldsKeyUntilLeased;
         job.KeepsPlace = false;
-        if (job.Attempts.Count == JobLimits.RetainedAttempts && !IsMergeable(job.Attempts[^1]))
-            DisplaceAttempt(job);
+        if (job.Attempts.Count == JobLimits.RetainedAttempts && !ModelAttempts.IsMergeable(job.Attempts[^1]))
+            ModelAttempts.Displace(job);
         job.Attempts.Add(
             new ModelAttempt
             {
@@ -397,7 +397,7 @@ public sealed partial class JobModel
         }
 
         if (spec.Error is { } error)
-            RecordWithoutLease(job, AttemptOutcome.Failed, error);
+            ModelAttempts.RecordWithoutLease(job, Now, AttemptOutcome.Failed, error);
         if ((spec.StoredAs ?? end) is not { } state)
             return job;
         if (_referenced.Contains(_earlier.Count))
@@ -431,10 +431,11 @@ public sealed partial class JobModel
         runAt = holder.Debounce(runAt, spec.MaxDelayMs, Now);
         holder.IsReplacement |= Lines.IsVersion(spec) && holder.IsInLine;
         holder.KeepsPlace &= runAt <= Now;
-        bool isNewlyBlocked = (added.Count > 0 && holder.AwaitsDependencies) || ModelLines.PredecessorOf(holder) is not null;
+        bool isNewlyBlocked = added.Count > 0 && holder.AwaitsDependencies;
         bool keepsPosition = runAt <= Now && !isNewlyBlocked && (holder.HasGroupSlot || holder.GroupWaitPosition != 0);
         int priority = (int)(spec.Priority ?? holder.Queue.Settings.Default("priority") ?? 0);
-        bool staysReady = runAt <= Now && holder.State == JobState.Ready && !isNewlyBlocked && holder.Priority == priority;
+        bool staysReady =
+            runAt <= Now && holder is { State: JobState.Ready, AwaitsDependencies: false } && holder.Priority == priority;
         if (!staysReady && (!keepsPosition || holder.HasGroupSlot))
             RemoveFromLists(holder);
         if (holder.Attempt == 0 && !keepsPosition && holder.Waits.Count == 0)

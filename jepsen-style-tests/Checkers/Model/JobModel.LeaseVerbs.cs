@@ -367,4 +367,7 @@ public sealed partial class JobModel
         CancelLeased(job, "force");
         Coverage.Add("leases ended by force");
     }
+
+    private void AppendLog(ModelJob job, ModelItem item, bool endsLease) =>
+        job.Log = job.Log.Append(job, item.Logs, Now, endsLease, StateIsFull);
 }

@@ -52,7 +52,7 @@ public sealed partial class JobModel
         var move = new ModelMove(
             to,
             ViewText.Reference(job.Sequence, job.Queue.Name)!,
-            job.Copy(Gates) with
+            PlainJob.CopyOf(job, Gates) with
             {
                 RunAtMs = runAt,
             },

@@ -383,7 +383,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         attempt.EndedAt = Now;
         attempt.Outcome = outcome;
         attempt.Error = error;
-        CompactAttempts(job);
+        ModelAttempts.Compact(job);
     }
 
     private bool EndsWithFailure(ModelJob job, bool dead)

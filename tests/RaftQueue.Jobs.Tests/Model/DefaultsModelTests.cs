@@ -13,7 +13,7 @@ public sealed class DefaultsModelTests
 
     private static readonly string[] Combinations =
     [
-        "successors of a leased holder",
+        .. Each("successors of a {0} holder", "leased", "waiting"),
         .. Each("successors that {0}", "were unblocked", "were unblocked in a group", "a retry blocked again"),
         "keys that returned to an earlier version",
         .. Each(

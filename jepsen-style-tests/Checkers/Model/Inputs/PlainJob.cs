@@ -100,6 +100,34 @@ public sealed record PlainJob
         : Bytes ? PayloadKind.Bytes
         : PayloadKind.Json;
 
+    /// <summary>
+    /// Returns the fields that a dead letter or a moved job keeps: everything that the producer set, except the due time and the
+    /// expiry.
+    /// </summary>
+    public static PlainJob CopyOf(ModelJob job, VersionGates gates) =>
+        new()
+        {
+            Payload = job.Payload,
+            Bytes = job.PayloadKind == PayloadKind.Bytes,
+            ContentType = job.ContentType,
+            Content = job.Spec.Content,
+            Priority = job.Given.Priority,
+            Group = job.Given.Group,
+            UnorderedGroup = job.Group is null ? job.UnorderedGroup : null,
+            Limits = job.Limits,
+            Key = job.Key,
+            MaxAttempts = job.Given.MaxAttempts,
+            Retry = job.Given.Retry,
+            TimeoutMs = job.Given.TimeoutMs,
+            KeepMs = job.Given.KeepMs,
+            KeepDeadMs = job.Given.KeepDeadMs,
+            Parent = job.Spec.Parent,
+            IsExternal = job.IsExternal,
+            ResumeState = job.ResumeState,
+            Schedule = gates.CopiesKeepSchedule ? job.Schedule : null,
+            ScheduledForMs = gates.CopiesKeepSchedule ? job.ScheduledFor ?? 0 : 0,
+        };
+
     public PlainJob StoreAs(JobState state) =>
         this with
         {

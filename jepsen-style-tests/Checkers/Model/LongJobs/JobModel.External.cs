@@ -45,7 +45,7 @@ public sealed partial class JobModel
         job.CompletedBy = completedBy;
         if (error is not null)
         {
-            RecordWithoutLease(job, AttemptOutcome.Failed, error);
+            ModelAttempts.RecordWithoutLease(job, Now, AttemptOutcome.Failed, error);
             job.Queue.Failed++;
             Finish(job, JobState.Dead, JobReason.External);
             Coverage.Add("events with an error");
@@ -54,26 +54,10 @@ public sealed partial class JobModel
 
         // A job shows the error of its last failure until a success follows it in the history.
         if (job.Error() is not null)
-            RecordWithoutLease(job, AttemptOutcome.Succeeded, null);
+            ModelAttempts.RecordWithoutLease(job, Now, AttemptOutcome.Succeeded, null);
         job.Result = result;
         job.Queue.Succeeded++;
         Finish(job, JobState.Succeeded, JobReason.None);
         Coverage.Add("events with a success");
-    }
-
-    /// <summary>Adds an outcome that no worker reported to the job's history, as attempt 0.</summary>
-    private void RecordWithoutLease(ModelJob job, AttemptOutcome outcome, string? error)
-    {
-        if (job.Attempts.Count == JobLimits.RetainedAttempts)
-            DisplaceAttempt(job);
-        job.Attempts.Add(
-            new ModelAttempt
-            {
-                StartedAt = Now,
-                EndedAt = Now,
-                Outcome = outcome,
-                Error = error,
-            }
-        );
     }
 }

@@ -93,7 +93,7 @@ public sealed partial class JobModel
         job.Unmet.Clear();
         job.Waits.Add((job.Dependencies.Count, item.RunsAfterFailure));
         JobState? failure = Depend(job, ids);
-        CoverWait(job, ids, failure);
+        Coverage.AddWait(job, failure);
         ReturnToQueue(job, by, item, failure);
         OnJobChanged(job);
         return then;
@@ -111,27 +111,6 @@ public sealed partial class JobModel
         job.CancelledWaits.Add(job.Fence);
         Coverage.Add("waits of jobs whose cancellation was requested");
         return item with { FollowUps = [], DependsOn = [], Resume = null };
-    }
-
-    private void CoverWait(ModelJob job, List<JobId> ids, JobState? failure)
-    {
-        Coverage.Add(
-            failure is not null ? "waits for a job that had failed"
-            : job.AwaitsDependencies ? "waits"
-            : "waits for jobs that had finished"
-        );
-        if (job.Waits.Count > 1)
-            Coverage.Add("waits after an earlier wait");
-        if (job.HasGroupSlot)
-            Coverage.Add("waits in a group");
-        if (job.Group is not null && job.Unsettled.Any(child => child.Job?.Queue == job.Queue && child.Job.Group == job.Group))
-            Coverage.Add("waits for a child in the same group");
-        if (job.AllLimits.Count > 0)
-            Coverage.Add("waits that freed permits");
-        if (ids.Exists(id => id.Shard != Shard))
-            Coverage.Add("waits for another shard");
-        if (ids.Exists(id => id.Shard == Shard && Find(id.Sequence) is { IsExternal: true }))
-            Coverage.Add("waits for an external job");
     }
 
     /// <summary>Removes the dependencies that releases have added, because the job starts a new run.</summary>

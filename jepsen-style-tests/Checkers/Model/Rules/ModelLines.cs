@@ -33,9 +33,9 @@ internal sealed class ModelLines(JobModel model)
                 StoredAs: null
             };
 
-    /// <summary>Returns whether a new job takes the key of a running holder, instead of being its duplicate.</summary>
+    /// <summary>Returns whether a new job takes the key of a holder that it cannot replace, and runs after it.</summary>
     public bool Succeeds(PlainJob spec, ModelJob holder) =>
-        IsVersion(spec) && holder is { State: JobState.Leased, WindowEnd: null };
+        IsVersion(spec) && holder.IsInLine && (holder.State == JobState.Leased || !RunsLast(holder));
 
     /// <summary>Returns whether a follow-up would wait for a former holder of its key, which might be its own parent.</summary>
     public bool WouldWait(ModelFollowUp followUp) =>
@@ -142,6 +142,15 @@ internal sealed class ModelLines(JobModel model)
         ModelJob? holder = job.HoldsKey ? job : job.Queue.JobsWith(job.Key).FirstOrDefault(other => other.HoldsKey);
         return job.Queue.JobsWith(job.Key).Where(other => other.IsInLine && (!other.HoldsKey || other == holder));
     }
+
+    /// <summary>Returns whether a holder is sure to run after its line, and after the dead versions in a redrive.</summary>
+    private static bool RunsLast(ModelJob holder) =>
+        FormerHolders(holder.Queue, holder.Key).All(other => holder.IsReplacement && other.Sequence < holder.Sequence)
+        && !holder
+            .Queue.JobsWith(holder.Key)
+            .Any(other =>
+                other is { State: JobState.Dead, IsReplacement: true, IsOutdated: false } && other.Sequence > holder.Sequence
+            );
 
     private static bool TryTakeFreeKey(ModelJob job)
     {

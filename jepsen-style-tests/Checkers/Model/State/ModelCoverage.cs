@@ -1,3 +1,5 @@
+using RaftQueue.Jobs;
+
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
@@ -44,6 +46,27 @@ public sealed class ModelCoverage
             Add("copies with a schedule");
         if (job.HoldsKey && job.Queue.JobsWith(job.Key).Any(other => other.HoldsKey && other != job))
             Add("jobs of different types with one key");
+    }
+
+    internal void AddWait(ModelJob job, JobState? failure)
+    {
+        Add(
+            failure is not null ? "waits for a job that had failed"
+            : job.AwaitsDependencies ? "waits"
+            : "waits for jobs that had finished"
+        );
+        if (job.Waits.Count > 1)
+            Add("waits after an earlier wait");
+        if (job.HasGroupSlot)
+            Add("waits in a group");
+        if (job.Group is not null && job.Unsettled.Any(child => child.Job?.Queue == job.Queue && child.Job.Group == job.Group))
+            Add("waits for a child in the same group");
+        if (job.AllLimits.Count > 0)
+            Add("waits that freed permits");
+        if (job.Unsettled.Any(child => child.Id.Shard != job.Shard))
+            Add("waits for another shard");
+        if (job.Unsettled.Any(child => child.Job is { IsExternal: true }))
+            Add("waits for an external job");
     }
 
     internal void AddPrefetch(ModelJob job)

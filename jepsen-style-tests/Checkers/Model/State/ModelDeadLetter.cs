@@ -29,7 +29,7 @@ public sealed record ModelDeadLetter(
             job.Reason,
             [.. job.DiedIn, HashOf(job.Queue.Name)],
             [.. job.Attempts],
-            job.Copy(gates)
+            PlainJob.CopyOf(job, gates)
         )
         {
             Log = new ModelLog(job.Log.Dropped, job.Log.Lines),

@@ -522,34 +522,6 @@ public sealed class ModelJob
         };
     }
 
-    /// <summary>
-    /// Returns the fields that a dead letter or a moved job keeps: everything that the producer set, except the due time and the
-    /// expiry.
-    /// </summary>
-    public PlainJob Copy(VersionGates gates) =>
-        new()
-        {
-            Payload = Payload,
-            Bytes = PayloadKind == PayloadKind.Bytes,
-            ContentType = ContentType,
-            Content = Spec.Content,
-            Priority = Given.Priority,
-            Group = Given.Group,
-            UnorderedGroup = Group is null ? UnorderedGroup : null,
-            Limits = Limits,
-            Key = Key,
-            MaxAttempts = Given.MaxAttempts,
-            Retry = Given.Retry,
-            TimeoutMs = Given.TimeoutMs,
-            KeepMs = Given.KeepMs,
-            KeepDeadMs = Given.KeepDeadMs,
-            Parent = Spec.Parent,
-            IsExternal = IsExternal,
-            ResumeState = ResumeState,
-            Schedule = gates.CopiesKeepSchedule ? Schedule : null,
-            ScheduledForMs = gates.CopiesKeepSchedule ? ScheduledFor ?? 0 : 0,
-        };
-
     /// <summary>Limits a due time to <c>unique.maxDelayMs</c> after the job's creation or the end of its latest run.</summary>
     internal long Debounce(long runAt, long? maxDelayMs, long now)
     {

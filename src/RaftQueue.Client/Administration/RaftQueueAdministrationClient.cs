@@ -22,7 +22,8 @@ public class RaftQueueAdministrationClient : IDisposable
     /// <summary>The job fields that are requested when jobs are listed without their content.</summary>
     private const string SummaryFields =
         "queue,type,state,reason,priority,attempt,maxAttempts,failures,runs,version,createdAt,runAt,startedAt,finishedAt,"
-        + "schedule,scheduledFor,origin,movedTo,group,limits,limit,uniqueKey,tags,progress,error,cancelRequested,lease";
+        + "schedule,scheduledFor,origin,movedTo,group,limits,limit,uniqueKey,tags,progress,error,cancelRequested,lease,"
+        + "predecessor,holdsGroup,unreadMessages";
 
     private readonly ApiClient _api;
     private readonly bool _ownsConnections;
@@ -193,7 +194,7 @@ public class RaftQueueAdministrationClient : IDisposable
     /// group and unique key are freed, although its handler continues until the worker notices that the lease has ended.
     /// </summary>
     /// <exception cref="RaftQueueException">
-    /// The job has already succeeded or is dead (<c>wrong_state</c>).
+    /// The job has already succeeded, or is dead and does not hold its group (<c>wrong_state</c>).
     /// </exception>
     public virtual Task<JobInfo?> ForceCancelJobAsync(string id, CancellationToken cancellationToken = default) =>
         _api.FindAsync(

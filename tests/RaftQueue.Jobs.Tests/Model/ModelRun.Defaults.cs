@@ -170,7 +170,7 @@ public sealed partial class ModelRun
             case 5:
                 string? reformatted = job.PayloadKind == PayloadKind.Json ? $" {job.Payload}" : null;
                 var edited = new PlainJob { Payload = choices.Of(reformatted, Version(choices).Payload) };
-                ChangedFields fields = ChangedFields.Payload | (choices.OneIn(3) ? ChangedFields.ResumeState : 0);
+                ChangedFields fields = ChangedFields.Payload | (choices.OneIn(3) ? ChangedFields.ResumeState : default);
                 Add(CommandType.Change, Bodies.Change(id, fields, edited), () =>
                     _model.Change(id.Sequence, null, fields, edited)
                 );

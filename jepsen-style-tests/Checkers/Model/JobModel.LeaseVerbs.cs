@@ -46,7 +46,7 @@ public sealed partial class JobModel
     public string Reschedule(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         EndLeases(items, key, "reschedule", (job, item) =>
         {
-            if (!job.CancelRequested && ModelLines.SuccessorOf(job) is not null)
+            if (job is { CancelRequested: false, HasDependents: false } && ModelLines.SuccessorOf(job) is not null)
             {
                 Succeed(job, "reschedule", item);
                 Coverage.Add("reschedules that gave way to a successor");

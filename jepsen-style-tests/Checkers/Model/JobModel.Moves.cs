@@ -44,6 +44,8 @@ public sealed partial class JobModel
             || (Gates.KeepsWaitingExternalJobs && job.AwaitsEvent);
         if (to == job.Queue.Name || job.IsInTransit || isTied || (Gates.KeepsFinishedExternalJobs && job.IsExternal))
             return false;
+        if (ModelLines.IsOrdered(job))
+            return false;
         if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues))
             return false;
         if (ExceededQuota([to], anyShard: true) is not null)

@@ -72,10 +72,7 @@ public sealed partial class JobModel
             .Where(held => held.Jobs > 0 && !Limits.HasPermit(held.Limit, queue: queue.Name));
         return queue.Text(firsts.Min(job => (long?)Math.Min(job.RunAt, Now)), heldBy.Take(10))
             + ViewText.GroupBlocked(Groups.BlockedSince(queue))
-            + ViewText.Attention(
-                queue.Dead.Where(job => job.HoldsGroup).DistinctBy(job => job.Group).Count(),
-                queue.Unread.Count
-            );
+            + ViewText.Attention(queue.HeldGroups, queue.Unread.Count);
     }
 
     internal void EnterLimited(ModelJob job, long turn)

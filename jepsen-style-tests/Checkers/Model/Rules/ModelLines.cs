@@ -22,6 +22,9 @@ internal sealed class ModelLines(JobModel model)
             ? LineOf(job).FirstOrDefault(other => other.IsReplacement && other.Sequence > job.Sequence)
             : null;
 
+    /// <summary>Returns whether a job is ordered against another version, which its copy in another queue would not be.</summary>
+    public static bool IsOrdered(ModelJob job) => job.IsInLine && (PredecessorOf(job) ?? SuccessorOf(job)) is not null;
+
     public bool IsVersion(PlainJob spec) =>
         model.Gates.RunsLatestVersionLast
         && spec
@@ -97,9 +100,11 @@ internal sealed class ModelLines(JobModel model)
             return true;
         }
 
-        ModelJob later = holder.Sequence > job.Sequence ? holder : job;
-        if (!hasLine || !holder.IsInLine || !later.IsReplacement)
+        if (!hasLine || !holder.IsInLine)
             return false;
+        ModelJob later = holder.Sequence > job.Sequence ? holder : job;
+        if (!later.IsReplacement)
+            return WaitsForHeldGroup(holder, job);
         model.Coverage.Add(later == job ? "retries that took the key of an earlier version" : "retries without their key");
         holder.HoldsKey = false;
         later.HoldsKey = true;
@@ -151,6 +156,10 @@ internal sealed class ModelLines(JobModel model)
             .Any(other =>
                 other is { State: JobState.Dead, IsReplacement: true, IsOutdated: false } && other.Sequence > holder.Sequence
             );
+
+    /// <summary>A holder that cannot start until a dead job has been dealt with does not prevent that job's retry.</summary>
+    private static bool WaitsForHeldGroup(ModelJob holder, ModelJob dead) =>
+        dead is { HoldsGroup: true, Queue.Settings.GroupConcurrency: 1 } && holder.Group == dead.Group && !holder.StartedThisRun;
 
     private static bool TryTakeFreeKey(ModelJob job)
     {

@@ -116,6 +116,10 @@ public sealed class ModelQueue
 
     public long Unfinished => Counts.Where((_, state) => !((JobState)state).IsFinished()).Sum();
 
+    /// <summary>The number of groups that wait at a dead job, without those that a changed setting is about to release.</summary>
+    public int HeldGroups =>
+        Settings.HoldsGroupsAtDead ? Dead.Where(job => job.HoldsGroup).DistinctBy(job => job.Group).Count() : 0;
+
     public long Enqueued { get; set; }
 
     public long Succeeded { get; set; }

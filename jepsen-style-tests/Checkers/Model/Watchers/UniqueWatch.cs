@@ -6,6 +6,7 @@ namespace RaftQueue.Checkers.Model;
 /// Checks property P4 on every job change in a replayed log: at most one job per queue holds a unique key. The holder is derived
 /// from the job's <c>until</c> option, which sets how long the key is held, and its client-visible state, not from the model's
 /// own index of keys. A job hands its key over to a later version, and <see cref="VersionWatch"/> checks the order of the two.
+/// A job that has held its group is retried without its key if a duplicate waits in that group.
 /// </summary>
 public static class UniqueWatch
 {
@@ -14,20 +15,25 @@ public static class UniqueWatch
     {
         ArgumentNullException.ThrowIfNull(model);
         var holders = new Dictionary<(ModelQueue Queue, string Key), HashSet<ModelJob>>();
-        var succeeded = new HashSet<ModelJob>();
+        var handedOver = new HashSet<ModelJob>();
+        var holdingGroups = new HashSet<ModelJob>();
         model.Changed += job =>
         {
             if (job.Key is null)
                 return;
             HashSet<ModelJob> jobs = holders[(job.Queue, job.Key)] = holders.GetValueOrDefault((job.Queue, job.Key)) ?? [];
             jobs.Add(job);
-            succeeded.UnionWith(jobs.Where(one => jobs.Any(other => Succeeds(other, one))));
-            succeeded.ExceptWith(jobs.Where(one => one.State.IsFinished()));
+            handedOver.UnionWith(jobs.Where(one => jobs.Any(other => Succeeds(other, one))));
+            if (holdingGroups.Remove(job) && jobs.Any(other => other != job && other.Group == job.Group))
+                handedOver.Add(job);
+            if (job.HoldsGroup)
+                holdingGroups.Add(job);
+            handedOver.ExceptWith(jobs.Where(one => one.State.IsFinished()));
             jobs.RemoveWhere(one => !Holds(one, model.Now));
-            if (!jobs.Contains(job) || succeeded.Contains(job))
+            if (!jobs.Contains(job) || handedOver.Contains(job))
                 return;
             if (
-                jobs.FirstOrDefault(one => one != job && !succeeded.Contains(one) && !MayShare(job, one, model.Gates)) is
+                jobs.FirstOrDefault(one => one != job && !handedOver.Contains(one) && !MayShare(job, one, model.Gates)) is
                 { } other
             )
                 report(

@@ -10,7 +10,8 @@ public sealed class LongJobModelTests
 
     private static readonly string[] Combinations =
     [
-        .. Each("{0} with a resume state", "lease", "prefetch", "retry", "dead letter", "move", "replacement", "revival"),
+        .. Each("{0} with a resume state", "lease", "prefetch", "retry", "move", "replacement", "revival"),
+        "jobs with a resume state that stayed out of the dead letter queue",
         .. Each("resume states cleared by {0}", "an ack", "a reschedule", "a replacement", "a new payload", "a change"),
         .. Each("resume states {0}", "of a late call", "that a later one had overtaken", "that ended an expiry"),
         .. Each("{0} of an external job", "expiry", "retry", "replacement", "change"),

@@ -22,6 +22,9 @@ internal sealed class ModelLines(JobModel model)
             ? LineOf(job).FirstOrDefault(other => other.IsReplacement && other.Sequence > job.Sequence)
             : null;
 
+    /// <summary>Returns whether a job is ordered against another version, which its copy in another queue would not be.</summary>
+    public static bool IsOrdered(ModelJob job) => job.IsInLine && (PredecessorOf(job) ?? SuccessorOf(job)) is not null;
+
     public bool IsVersion(PlainJob spec) =>
         model.Gates.RunsLatestVersionLast
         && spec
@@ -33,9 +36,9 @@ internal sealed class ModelLines(JobModel model)
                 StoredAs: null
             };
 
-    /// <summary>Returns whether a new job takes the key of a running holder, instead of being its duplicate.</summary>
+    /// <summary>Returns whether a new job takes the key of a holder that it cannot replace, and runs after it.</summary>
     public bool Succeeds(PlainJob spec, ModelJob holder) =>
-        IsVersion(spec) && holder is { State: JobState.Leased, WindowEnd: null };
+        IsVersion(spec) && holder.IsInLine && (holder.State == JobState.Leased || !RunsLast(holder));
 
     /// <summary>Returns whether a follow-up would wait for a former holder of its key, which might be its own parent.</summary>
     public bool WouldWait(ModelFollowUp followUp) =>
@@ -97,9 +100,11 @@ internal sealed class ModelLines(JobModel model)
             return true;
         }
 
-        ModelJob later = holder.Sequence > job.Sequence ? holder : job;
-        if (!hasLine || !holder.IsInLine || !later.IsReplacement)
+        if (!hasLine || !holder.IsInLine)
             return false;
+        ModelJob later = holder.Sequence > job.Sequence ? holder : job;
+        if (!later.IsReplacement)
+            return WaitsForHeldGroup(holder, job);
         model.Coverage.Add(later == job ? "retries that took the key of an earlier version" : "retries without their key");
         holder.HoldsKey = false;
         later.HoldsKey = true;
@@ -142,6 +147,19 @@ internal sealed class ModelLines(JobModel model)
         ModelJob? holder = job.HoldsKey ? job : job.Queue.JobsWith(job.Key).FirstOrDefault(other => other.HoldsKey);
         return job.Queue.JobsWith(job.Key).Where(other => other.IsInLine && (!other.HoldsKey || other == holder));
     }
+
+    /// <summary>Returns whether a holder is sure to run after its line, and after the dead versions in a redrive.</summary>
+    private static bool RunsLast(ModelJob holder) =>
+        FormerHolders(holder.Queue, holder.Key).All(other => holder.IsReplacement && other.Sequence < holder.Sequence)
+        && !holder
+            .Queue.JobsWith(holder.Key)
+            .Any(other =>
+                other is { State: JobState.Dead, IsReplacement: true, IsOutdated: false } && other.Sequence > holder.Sequence
+            );
+
+    /// <summary>A holder that cannot start until a dead job has been dealt with does not prevent that job's retry.</summary>
+    private static bool WaitsForHeldGroup(ModelJob holder, ModelJob dead) =>
+        dead is { HoldsGroup: true, Queue.Settings.GroupConcurrency: 1 } && holder.Group == dead.Group && !holder.StartedThisRun;
 
     private static bool TryTakeFreeKey(ModelJob job)
     {

@@ -30,7 +30,7 @@ public sealed class PropertyViolatedException : Exception
                         CultureInfo.InvariantCulture,
                         out int number
                     )
-                    && number is >= 1 and <= 23;
+                    && number is >= 1 and <= 26;
                 if (isName)
                     return word[..^1];
             }

@@ -54,7 +54,9 @@ public sealed class ShardGroundTruth
         GroupWatch.Attach(_model, violation => truth.ReportDifference($"in shard {shard}, {violation}", "P7"));
         FairnessWatch.Attach(_model, violation => truth.ReportDifference($"in shard {shard}, {violation}", "P7"));
         UniqueWatch.Attach(_model, violation => truth.ReportDifference($"in shard {shard}, {violation}", "P4"));
-        PromiseWatch.AttachAll(_model, (violation, property) => truth.ReportDifference($"in shard {shard}, {violation}", property));
+        PromiseWatch.AttachAll(_model, (violation, property) =>
+            truth.ReportDifference($"in shard {shard}, {violation}", property)
+        );
         Permits = new PermitRecorder(_model).Permits;
         _model.CameDue += job =>
             _due.Add((new LogIndex(_model.Index), _model.Now, _model.Now - Math.Max(job.RunAt, job.WaitedUntil ?? 0)));

@@ -44,7 +44,10 @@ public static class DeadHeadChecker
     )
     {
         JobId job = death.Job!.Value.Key();
-        if (settings.Where(put => put is { SetsHold: true, IsOk: true } && put.Index < death.Index).MaxBy(put => put.Place) is not { } hold)
+        if (
+            settings.Where(put => put is { SetsHold: true, IsOk: true } && put.Index < death.Index).MaxBy(put => put.Place)
+            is not { } hold
+        )
             return;
         IEnumerable<Operation> releases =
         [
@@ -52,7 +55,10 @@ public static class DeadHeadChecker
             .. CallsAfter(record, death),
             .. BulkOperationsAffecting(record, job),
         ];
-        LogIndex until = releases.Select(call => call.IsOpen ? LogIndex.Zero : call.Index).Append(End).MinBy(index => index.Value);
+        LogIndex until = releases
+            .Select(call => call.IsOpen ? LogIndex.Zero : call.Index)
+            .Append(End)
+            .MinBy(index => index.Value);
         foreach ((Operation lease, Grant grant) in starts)
         {
             Require.That(
@@ -94,7 +100,9 @@ public static class DeadHeadChecker
         return call is { Kind: OperationKind.Nack, Dead: true }
             && !record.HasUnknownCalls(job)
             && record.Truth?.GrantsByJob[job].Any(grant => grant.Fence == call.Fence && grant.HadExpired) != true
-            && !record.CallsByJob[job].Any(other => other is { Kind: OperationKind.Cancel, IsOk: true } && other.Index <= call.Index);
+            && !record
+                .CallsByJob[job]
+                .Any(other => other is { Kind: OperationKind.Cancel, IsOk: true } && other.Index <= call.Index);
     }
 
     /// <summary>Returns the calls that changed a job after its death, apart from those on its later leases.</summary>

@@ -75,14 +75,20 @@ public static class GroupChecker
 
     /// <summary>
     /// Returns whether an ordered batch explains why a job is leased while an earlier lease's job is unfinished. Either both
-    /// leases are in one response, or the job precedes the other in that response, whose lease has ended.
+    /// leases are in one response, or the other's lease has ended and the job precedes it: in that response, or as an earlier job
+    /// that returns to its place while the batch waits to be repeated.
     /// </summary>
     private static bool SharesSequence(RunRecord record, Operation batch, Grant member, Operation call, Grant grant) =>
         batch.OrderedBatchTypes is not null
         && (
             call == batch
             || (
-                record.GrantsByJob[grant.Job.Key()].Any(earlier => earlier.Call == batch && earlier.Grant.Fence < member.Fence)
+                (
+                    record
+                        .GrantsByJob[grant.Job.Key()]
+                        .Any(earlier => earlier.Call == batch && earlier.Grant.Fence < member.Fence)
+                    || ReturnsAheadOf(record, batch, member, call, grant)
+                )
                 && !record
                     .CallsByJob[member.Job.Key()]
                     .Any(use =>
@@ -92,6 +98,11 @@ public static class GroupChecker
                     )
             )
         );
+
+    private static bool ReturnsAheadOf(RunRecord record, Operation batch, Grant member, Operation call, Grant grant) =>
+        grant.Job.Sequence < member.Job.Sequence
+        && batch.Grants.Count(other => (other.Queue, other.Group) == (member.Queue, member.Group)) > 1
+        && record.MayKeepItsPlace(grant.Job.Key(), call);
 
     /// <summary>Returns each lease of the job with the log index up to which the job was definitely unfinished.</summary>
     internal static IEnumerable<(Operation Call, Grant Grant, long End)> InProgressSpans(

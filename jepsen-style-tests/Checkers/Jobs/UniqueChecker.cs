@@ -39,12 +39,21 @@ public static class UniqueChecker
             Operation? openLease = openLeases[key.Key.Queue].FirstOrDefault();
             // Skip enqueues that are known only from the log. Their clients may have timed out long before the entry was applied,
             // so the time at which the job acquired the key is unknown.
-            CheckDisjoint(record, [
-                .. key.Where(pair => pair.Requested.Created && !pair.Call.FoundInLog)
-                    .Select(pair =>
-                        HoldInterval(record, pair.Call, pair.Requested, openLease, DefaultAge(settings[key.Key.Queue], pair.Call))
-                    ),
-            ]);
+            CheckDisjoint(
+                record,
+                [
+                    .. key.Where(pair => pair.Requested.Created && !pair.Call.FoundInLog)
+                        .Select(pair =>
+                            HoldInterval(
+                                record,
+                                pair.Call,
+                                pair.Requested,
+                                openLease,
+                                DefaultAge(settings[key.Key.Queue], pair.Call)
+                            )
+                        ),
+                ]
+            );
             CheckNamed(record, [.. key]);
         }
     }

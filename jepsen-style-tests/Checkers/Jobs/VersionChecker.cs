@@ -15,7 +15,10 @@ public static class VersionChecker
         var keys = record
             .History.Ok(OperationKind.Enqueue)
             .Where(call => !call.Replayed)
-            .SelectMany(call => call.Jobs.Where(asked => asked is { IsInLine: true, Job: not null }), (call, asked) => (call, asked))
+            .SelectMany(
+                call => call.Jobs.Where(asked => asked is { IsInLine: true, Job: not null }),
+                (call, asked) => (call, asked)
+            )
             .GroupBy(pair => (pair.call.Queue, pair.asked.UniqueKey));
         foreach (var key in keys)
         {

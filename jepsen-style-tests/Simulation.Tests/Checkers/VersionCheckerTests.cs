@@ -83,6 +83,10 @@ public sealed class VersionCheckerTests
         if (finding is null)
             check(record);
         else
-            Assert.Contains(finding, Assert.Throws<PropertyViolatedException>(() => check(record)).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                finding,
+                Assert.Throws<PropertyViolatedException>(() => check(record)).Message,
+                StringComparison.Ordinal
+            );
     }
 }

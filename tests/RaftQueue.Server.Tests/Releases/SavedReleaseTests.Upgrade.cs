@@ -68,7 +68,9 @@ public sealed partial class SavedReleaseTests
         var upgrade = new Request("POST", "/v1/cluster/upgrade");
         Api.WaitUntil("the upgrade succeeds", () => release.Api.Send(upgrade).Status == 200);
         foreach (Api node in release.Nodes)
-            Api.WaitUntil("the version has risen", () => (int?)node.Get("/v1/cluster")["clusterVersion"] == ClusterVersions.Newest);
+            Api.WaitUntil("the version has risen", () =>
+                (int?)node.Get("/v1/cluster")["clusterVersion"] == ClusterVersions.Newest
+            );
     }
 
     private static void AssertOldKeysCompareTypes(OpenedRelease release)
@@ -105,13 +107,17 @@ public sealed partial class SavedReleaseTests
         Assert.NotEmpty(byIsRemoved[true]);
         Assert.NotEmpty(byIsRemoved[false]);
         foreach (JsonNode job in byIsRemoved[true])
-            Api.WaitUntil($"{Describe(job)} is removed", () => release.Api.Send(new("GET", $"/v1/jobs/{IdOf(job)}")).Status == 404);
+            Api.WaitUntil($"{Describe(job)} is removed", () =>
+                release.Api.Send(new("GET", $"/v1/jobs/{IdOf(job)}")).Status == 404
+            );
         Api.WaitUntil("the leases have expired", () => release.Api.Jobs("state=leased").Length == 0);
 
         string[] paths = [.. byIsRemoved[false].Select(job => $"/v1/jobs/{IdOf(job)}")];
         await AssertSavedResponsesAsync(
             release,
-            release.Saved.Exchanges.Where(saved => paths.Any(path => saved.Request.Path.StartsWith(path, StringComparison.Ordinal)))
+            release.Saved.Exchanges.Where(saved =>
+                paths.Any(path => saved.Request.Path.StartsWith(path, StringComparison.Ordinal))
+            )
         );
         return [.. byIsRemoved[false]];
     }
@@ -133,7 +139,10 @@ public sealed partial class SavedReleaseTests
     {
         foreach (string group in release.Stages.SelectMany(stage => new[] { $"{stage}-group-dead", $"{stage}-group-retrying" }))
         {
-            string[] ids = [.. new[] { group, $"{group}-1", $"{group}-2", $"{group}-3" }.Select(name => release.Saved.Names[name])];
+            string[] ids =
+            [
+                .. new[] { group, $"{group}-1", $"{group}-2", $"{group}-3" }.Select(name => release.Saved.Names[name]),
+            ];
             Assert.Equal(ids, ran.Intersect(ids));
         }
     }

@@ -8,7 +8,8 @@ namespace RaftQueue.Server.Tests.Releases;
 
 /// <summary>Opens the directories and backups of real clusters of each release. See tests/releases/README.md.</summary>
 [Trait("Category", "Long")]
-public sealed partial class SavedReleaseTests(SavedReleaseTests.TodaysWorkers today) : IClassFixture<SavedReleaseTests.TodaysWorkers>
+public sealed partial class SavedReleaseTests(SavedReleaseTests.TodaysWorkers today)
+    : IClassFixture<SavedReleaseTests.TodaysWorkers>
 {
     private const int AutomaticVersion = 4;
 
@@ -66,9 +67,7 @@ public sealed partial class SavedReleaseTests(SavedReleaseTests.TodaysWorkers to
     /// <summary>Each node serves a third of the reads. The other requests follow, because they leave audit entries.</summary>
     private static async Task AssertSavedResponsesAsync(OpenedRelease release, IEnumerable<Exchange> expected)
     {
-        ILookup<bool, Exchange> byIsRead = expected.ToLookup(saved =>
-            saved.Request is { Method: "GET", Token: null }
-        );
+        ILookup<bool, Exchange> byIsRead = expected.ToLookup(saved => saved.Request is { Method: "GET", Token: null });
         var differences = new ConcurrentQueue<string>();
         await Task.WhenAll(
             release.Nodes.Select((node, index) => InThread(() => Compare(node, byIsRead[true].Where((_, i) => i % 3 == index))))

@@ -48,7 +48,14 @@ internal sealed class ProducerProcess : IDisposable
     public Task CallsInFlight => Task.WhenAll(_pending.Values.Select(pending => pending.Task));
 
     /// <summary>Returns the ids of the jobs.</summary>
-    public async Task<string[]> EnqueueAsync(string queue, string type, Script[] payloads, string? group, int delayMs, string? replaces) =>
+    public async Task<string[]> EnqueueAsync(
+        string queue,
+        string type,
+        Script[] payloads,
+        string? group,
+        int delayMs,
+        string? replaces
+    ) =>
         (
             await CallAsync<string[]>(
                 "enqueue",

@@ -158,7 +158,13 @@ internal sealed class Customer(
         new(queue, group, new Script($"{queue} of {parent.Name}") { Padding = parent.Padding });
 
     /// <summary>Returns the id of the last job.</summary>
-    private async Task<string> EnqueueAsync(string queue, Script[] scripts, string? group = null, int delayMs = 0, string? replaces = null)
+    private async Task<string> EnqueueAsync(
+        string queue,
+        Script[] scripts,
+        string? group = null,
+        int delayMs = 0,
+        string? replaces = null
+    )
     {
         long sentAtMs = CallerLog.WallClockMs;
         string type = activity.Kind switch

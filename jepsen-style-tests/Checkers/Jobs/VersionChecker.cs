@@ -43,7 +43,7 @@ public static class VersionChecker
         }
     }
 
-    /// <summary>Checks that an earlier job had finished when a later version was leased, and runs again only if retried.</summary>
+    /// <summary>Checks that an earlier job had finished when a version was leased, and runs again only if retried.</summary>
     private static void CheckHasFinished(RunRecord record, JobId earlier, Operation lease, Grant version)
     {
         foreach ((Operation call, Grant grant, long end) in GroupChecker.InProgressSpans(record, earlier, includesWaits: true))

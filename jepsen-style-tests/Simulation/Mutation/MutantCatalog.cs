@@ -46,7 +46,7 @@ internal static class MutantCatalog
         new(Mutant.NoWakeOnFinishedJob, "P11", 20, Often(Die)),
         new(Mutant.NoWakeOnFreeCapacity, "P11", 20, Often(Die)),
         new(Mutant.RequestsNotResent, "P11", 20, Often(Die)),
-        new(Mutant.KeyFreeWhenLeased, "P4", 20, Often(Die)),
+        new(Mutant.KeyFreeWhenLeased, "P4", 40, Often(Die), TryFirst: 10),
         new(Mutant.TimersDoNotBumpVersion, "P8", 40, Clients(12, 20, Often(Die))),
         new(Mutant.BulkRetriesSucceeded, "P3", 20, Operating(Often(Die))),
         new(Mutant.LeaseIgnoresBulkCancel, "P16", 40, Operating(Busy(Often(Die)))),

@@ -15,7 +15,10 @@ public static class VersionChecker
         var keys = record
             .History.Ok(OperationKind.Enqueue)
             .Where(call => !call.Replayed)
-            .SelectMany(call => call.Jobs.Where(asked => asked is { IsInLine: true, Job: not null }), (call, asked) => (call, asked))
+            .SelectMany(
+                call => call.Jobs.Where(asked => asked is { IsInLine: true, Job: not null }),
+                (call, asked) => (call, asked)
+            )
             .GroupBy(pair => (pair.call.Queue, pair.asked.UniqueKey));
         foreach (var key in keys)
         {
@@ -40,7 +43,7 @@ public static class VersionChecker
         }
     }
 
-    /// <summary>Checks that an earlier job had finished when a later version was leased, and runs again only if retried.</summary>
+    /// <summary>Checks that an earlier job had finished when a version was leased, and runs again only if retried.</summary>
     private static void CheckHasFinished(RunRecord record, JobId earlier, Operation lease, Grant version)
     {
         foreach ((Operation call, Grant grant, long end) in GroupChecker.InProgressSpans(record, earlier, includesWaits: true))

@@ -6,6 +6,8 @@ namespace RaftQueue.Client;
 /// <summary>A job, as returned by the server.</summary>
 public sealed record JobInfo
 {
+    private readonly RareMembers _rare = RareMembers.None;
+
     public required string Id { get; init; }
 
     public required string Queue { get; init; }
@@ -31,17 +33,29 @@ public sealed record JobInfo
     /// The id of the earlier job with the same unique key that must finish before this one starts, or null. See
     /// <see cref="UniqueConflict.Replace"/>.
     /// </summary>
-    public string? Predecessor { get; init; }
+    public string? Predecessor
+    {
+        get => _rare.Predecessor;
+        init => _rare = value == Predecessor ? _rare : _rare with { Predecessor = value };
+    }
 
     /// <summary>Whether the job is dead and its ordered group waits for it. See <see cref="OnDead.Hold"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool HoldsGroup { get; init; }
+    public bool HoldsGroup
+    {
+        get => _rare.HoldsGroup;
+        init => _rare = value == HoldsGroup ? _rare : _rare with { HoldsGroup = value };
+    }
 
     /// <summary>
     /// The number of messages that the job had not received when it succeeded. A job with any is retained like a dead job.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public int UnreadMessages { get; init; }
+    public int UnreadMessages
+    {
+        get => _rare.UnreadMessages;
+        init => _rare = value == UnreadMessages ? _rare : _rare with { UnreadMessages = value };
+    }
 
     public int Priority { get; init; }
 
@@ -156,7 +170,11 @@ public sealed record JobInfo
     /// The name of the token that completed this external job, or null if the cluster requires no token. Omitted when jobs are
     /// listed without their content.
     /// </summary>
-    public string? CompletedBy { get; init; }
+    public string? CompletedBy
+    {
+        get => _rare.CompletedBy;
+        init => _rare = value == CompletedBy ? _rare : _rare with { CompletedBy = value };
+    }
 
     /// <summary>The message for which the job waits until <see cref="RunAt"/>, if any.</summary>
     public AwaitedMessage? AwaitMessage { get; init; }
@@ -235,4 +253,10 @@ public sealed record JobInfo
     [JsonIgnore]
     public bool HasFailed =>
         this is { State: JobState.Dead } or { State: JobState.Cancelled, MovedTo: not null, Reason: not null };
+
+    /// <summary>Members that a leased job does not have. Such jobs share one instance, so a worker allocates less.</summary>
+    private sealed record RareMembers(string? Predecessor, bool HoldsGroup, int UnreadMessages, string? CompletedBy)
+    {
+        public static RareMembers None { get; } = new(null, false, 0, null);
+    }
 }

@@ -78,7 +78,7 @@ public sealed class EmbeddedMetricsTests
             await Eventually.TrueAsync(() => !application.Collect().Any(IsJobCount));
         }
 
-        static bool IsJobCount(string series) => series.StartsWith(Jobs, StringComparison.Ordinal);
+        static bool IsJobCount(string series) => series.StartsWith(Jobs + " ", StringComparison.Ordinal);
     }
 
     /// <summary>An application would have to replace these parts of its runtime with packages of the next .NET release.</summary>

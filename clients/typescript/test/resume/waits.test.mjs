@@ -163,7 +163,7 @@ describe("waitForEvent", { concurrency: true }, () => {
   test("creates a new event for a new payload", async (t) => {
     const { id } = await runApproval(t, { queue: uniqueName() });
     const before = await jobWhere(id, ({ state }) => state === "blocked");
-    await api("PATCH", `jobs/${id}`, { payload: 9999 });
+    await api("PATCH", `jobs/${id}`, { payload: 9999, resumeState: null });
     const after = await jobWhere(id, ({ state }) => state === "blocked");
     assert.notEqual(after.dependencies[0].id, before.dependencies[0].id);
     const states = [];

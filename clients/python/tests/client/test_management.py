@@ -78,7 +78,8 @@ class ManagementTests(Case):
         defaults |= {"expire_after": 3, "keep": 4, "keep_dead": 5, "tags": ["a"], "headers": {"h": "v"}, "content_type": "a/b"}
         defaults |= {"lease": timedelta(seconds=6), "timeout": 7, "group": "g", "limits": ["l"]}
         settings = {"defaults": defaults, "concurrency": 2, "group_concurrency": 3, "rate": Rate(10, 1), "max_jobs": 4}
-        settings |= {"on_full": "wait", "unique_by": ["/a"], "keep_finished": 5, "dead_letter_queue": new_name(), "on_dead": "hold"}
+        settings |= {"on_full": "wait", "unique_by": ["/a"], "keep_finished": 5, "dead_letter_queue": new_name()}
+        settings |= {"on_dead": "hold"}
         self.assertEqual(set(raftqueue.QueueSettings.__annotations__), set(settings))
         self.assertEqual(set(raftqueue.JobDefaults.__annotations__), set(defaults))
         stored = (await self.client.put_queue(self.queue, **settings)).raw["settings"]

@@ -154,7 +154,10 @@ public sealed class FaultTests
                 jobs += (await EnqueueDelayedJobsAsync(cluster, 2000)).Code == 0 ? 2000 : 0;
                 return HasRestartedItself(process);
             });
-            Assert.InRange(await cluster.CountAsync("load", "scheduled"), jobs, long.MaxValue);
+            // About one job a minute becomes due.
+            JsonElement counts = (await cluster.JsonAsync("queues")).GetProperty("counts");
+            long waiting = counts.GetProperty("scheduled").GetInt64() + counts.GetProperty("ready").GetInt64();
+            Assert.InRange(waiting, jobs, long.MaxValue);
             await Run.UntilAsync("the node has the complete state", async () =>
                 await TryGetAsync(http, "v1/queues/load?consistency=stale") is { } queue
                 && queue.GetProperty("counts").GetProperty("scheduled").GetInt64()

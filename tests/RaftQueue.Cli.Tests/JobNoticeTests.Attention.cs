@@ -68,9 +68,9 @@ public sealed partial class JobNoticeTests
         Run.Result listed = await cluster.CommandAsync("jobs", "unread", "--unread-messages");
         Assert.Matches($"^{id} .*succeeded, 1 unread message", Assert.Single(listed.Lines.Skip(1)));
         Assert.Contains($"unread:     1 message ('raftqueue job messages {id}')", (await cluster.CommandAsync("job", id)).Lines);
-        Run.Result retry = await cluster.CommandAsync("jobs", "retry", "unread", "--unread-messages", "--state", "succeeded");
-        Assert.StartsWith("0 jobs, 1 skipped", retry.Ok(), StringComparison.Ordinal);
-        Assert.Contains("--messages keep", retry.Error, StringComparison.Ordinal);
+        Run.Result retry = await cluster.CommandAsync("jobs", "retry", "unread", "--unread-messages");
+        Assert.Equal(2, retry.Code);
+        Assert.Contains("raftqueue job retry", retry.Error, StringComparison.Ordinal);
         Assert.Equal("1 job", await OutputAsync("jobs", "delete", "unread", "--unread-messages"));
         Assert.Equal(1, await cluster.CountAsync("unread", "succeeded"));
     }

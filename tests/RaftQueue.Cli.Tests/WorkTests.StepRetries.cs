@@ -36,21 +36,24 @@ public sealed partial class WorkTests
     }
 
     [Fact]
-    public async Task ADeadLetterIsRetriedFromAStepAfterItHasDiedInItsOwnQueue()
+    public async Task AMovedJobIsRetriedFromAStepAfterItHasDiedInItsOwnQueueDespiteDeadLetters()
     {
         await EnqueueDyingAsync("lettered");
         await SetAsync("letters");
         const string State = """{"failures":{"ship":{"type":"E","message":"m","continued":true}},"after":{"step:unlock":1}}""";
         await WorkAsync("lettered", $"save '{State}'; exit 1");
+        Assert.Equal(
+            "1 job",
+            (await cluster.CommandAsync("jobs", "move", "lettered", "--state", "dead", "--to", "letters")).Ok()
+        );
         Assert.Matches("move the job back", (await cluster.CommandAsync(await RetryAsync("letters", "ready"))).Error);
 
-        await SetAsync(null);
         await cluster.CommandAsync("jobs", "move", "letters", "--to", "lettered");
         await WorkAsync("lettered", "exit 1");
         JsonElement retried = await cluster.JsonAsync(await RetryAsync("lettered", "dead"));
         Assert.Equal("{}", retried.GetProperty("resumeState").GetRawText());
 
-        async Task SetAsync(string? deadLetterQueue)
+        async Task SetAsync(string deadLetterQueue)
         {
             using var http = new HttpClient { BaseAddress = cluster.Http(1) };
             using HttpResponseMessage response = await http.PatchAsJsonAsync("v1/queues/lettered", new { deadLetterQueue });

@@ -171,11 +171,7 @@ internal sealed class JobsCommand
             int code = await OperationCommand.FollowAsync(run, id);
             if (action == BulkAction.Cancel && code == ExitCode.Success)
                 await ReportRemainingAsync(run, filter);
-            if (action == BulkAction.Retry && filter.HasUnreadMessages is true)
-                Console.Error.WriteLine(
-                    "raftqueue: retry a job with unread messages with 'raftqueue job retry ID --messages keep'."
-                );
-            else if (action == BulkAction.Retry && filter is { Retrying: null, States: null, HoldsGroup: not true })
+            if (action == BulkAction.Retry && filter is { Retrying: null, States: null, HoldsGroup: not true })
                 Console.Error.WriteLine("raftqueue: this retries dead and cancelled jobs. To end backoffs, add --retrying.");
             return code;
         });

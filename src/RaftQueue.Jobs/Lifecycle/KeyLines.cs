@@ -30,7 +30,7 @@ internal sealed class KeyLines(ShardState state, StateChanges states) : JobStore
         _state.Root.HasJobsWithoutLines |=
             _state.Gates.RunsLatestVersionLast && !previous.RunsLatestVersionLast && _jobs.Count > 0;
 
-    /// <summary>Lists the jobs that released a key before the cluster had lines. Must precede a key's first replacement.</summary>
+    /// <summary>Lists the jobs that released a key before the cluster had lines. Must precede its first replacement.</summary>
     public void AdoptUnlisted(QueueState queue, ReadOnlySpan<byte> key)
     {
         if (!_state.Root.HasJobsWithoutLines)

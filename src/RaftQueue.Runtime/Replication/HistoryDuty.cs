@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// On a shard's leader, proposes the early removal of succeeded jobs, and as a last resort of old failed ones, while the state or a
-/// quota is short of room, one batch at a time. It needs no request, so an idle cluster also makes room. Runs on the replica
+/// On a shard's leader, proposes the early removal of succeeded jobs, and as a last resort of old failed ones, while the state or
+/// a quota is short of room, one batch at a time. It needs no request, so an idle cluster also makes room. Runs on the replica
 /// loop.
 /// </summary>
 internal sealed class HistoryDuty(ShardReplica replica)

@@ -12,7 +12,8 @@ public sealed record Bound(string Name, string Advice)
 
     public static readonly Bound StateBytes = new(
         "state_bytes",
-        "At the limit, enqueues are rejected and scheduled runs are postponed. Drain or purge queues, delete dead jobs, or raise MaxStateMiB."
+        "At the limit, enqueues are rejected and scheduled runs are postponed. "
+            + "Drain or purge queues, delete dead jobs, or raise MaxStateMiB."
     );
     public static readonly Bound DiskBytes = new(
         "disk_bytes",

@@ -147,7 +147,7 @@ internal static class NodeStartup
         };
         if (options.MaxStateMiB is { } maxStateMiB)
             settings[nameof(options.MaxStateMiB)] = Text(maxStateMiB);
-        // A node of 1.2.0 reports this number for an absent setting, so the absence needs a name that such a node does not report.
+        // A node of 1.2.0 reports this number for an absent setting, so the absence needs a name that such a node lacks.
         if (options.DefaultKeepDeadMs is null || options.DefaultKeepDeadMs == UnsetKeepDeadMs)
             settings[$"The use of {nameof(options.DefaultKeepDeadMs)}"] = options.DefaultKeepDeadMs is null ? "not set" : "set";
         return settings;

@@ -15,7 +15,7 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
 {
     public const int HeaderSize = 3 * OrderedTree.HeaderSize;
 
-    /// <summary>The turn of a sequence's first job or a displaced one, which precedes all others and has no arrival time.</summary>
+    /// <summary>The turn of a sequence's first job or a displaced one. It precedes all others and has no arrival time.</summary>
     public const long FirstTurn = 0;
 
     // Up to this many holders of a group are counted by reading their entries, which span a few pages. A larger group stores its

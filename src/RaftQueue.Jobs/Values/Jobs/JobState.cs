@@ -28,6 +28,6 @@ public enum JobState : byte
     /// </summary>
     Cancelled = 5,
 
-    /// <summary>The job waits for its dependencies or its predecessor, or is due and waits for earlier jobs of its group.</summary>
+    /// <summary>The job waits for dependencies or a predecessor, or is due and waits for earlier jobs of its group.</summary>
     Blocked = 6,
 }

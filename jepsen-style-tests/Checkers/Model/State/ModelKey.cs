@@ -43,9 +43,10 @@ internal sealed record ModelKey(string Text, bool ComparesType = false, string? 
     /// <summary>Returns whether this key meets a job that holds another one.</summary>
     public bool Meets(string? held, string? type) => held == Text && (!ComparesType || type == Type);
 
-    private static string DigestOf(PlainJob spec)
-    {
-        byte[] hashed = [(byte)spec.PayloadKind, .. Encoding.UTF8.GetBytes(Canonical(spec.PayloadKind, spec.Payload) ?? "")];
-        return "sha256:" + Convert.ToHexStringLower(SHA256.HashData(hashed));
-    }
+    internal static string DigestOf(PayloadKind kind, ReadOnlySpan<byte> payload) =>
+        "sha256:" + Convert.ToHexStringLower(SHA256.HashData([(byte)kind, .. payload]));
+
+    private static string DigestOf(PlainJob spec) =>
+        ViewText.DigestIn(spec.Payload)
+        ?? DigestOf(spec.PayloadKind, Encoding.UTF8.GetBytes(Canonical(spec.PayloadKind, spec.Payload) ?? ""));
 }

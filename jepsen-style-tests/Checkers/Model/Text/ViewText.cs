@@ -174,8 +174,12 @@ public static class ViewText
     public static string PayloadText(PayloadKind kind, ReadOnlySpan<byte> payload) =>
         kind == PayloadKind.Bytes && payload.Length > JobLimits.MaxInlineBytes
             ? $"{Encoding.UTF8.GetString(payload[..32])}{TruncationMarker}{payload.Length} bytes, "
-                + $"checksum {Primitives.Crc32C.Compute(payload):x8}"
+                + ModelKey.DigestOf(kind, payload)
             : Encoding.UTF8.GetString(payload);
+
+    /// <summary>Returns the digest with which <see cref="PayloadText"/> ends a shortened payload, or else null.</summary>
+    internal static string? DigestIn(string? text) =>
+        text?.Contains(TruncationMarker, StringComparison.Ordinal) == true ? text[(text.LastIndexOf(' ') + 1)..] : null;
 
     /// <summary>Returns whether a payload or result is so long that the response to a command omits it.</summary>
     internal static bool IsLong(string text) =>

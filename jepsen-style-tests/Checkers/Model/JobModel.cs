@@ -60,7 +60,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     public event Action<ModelJob>? Changed;
 
-    /// <summary>Raised for each job that is enqueued, with the job that it became or duplicated, and whether it was stored.</summary>
+    /// <summary>Raised for each enqueued job, with the job that it became or duplicated, and whether it was stored.</summary>
     public event Action<PlainJob, ModelJob, bool>? Enqueued;
 
     /// <summary>Raised just before a job is removed that no client has deleted, with whether space is short.</summary>

@@ -136,7 +136,7 @@ internal sealed partial class ClusterWorkload
             DeleteQueue(QueueOf(shard, "sharing"));
     }
 
-    /// <summary>The reports are confirmed without being delivered, which keeps their copies of the result out of the log.</summary>
+    /// <summary>The reports are confirmed but not delivered, which keeps their copies of the result out of the log.</summary>
     private void ReportBeyondBudget(Dependency job)
     {
         Dependency[] subscriptions = [.. Enumerable.Range(1, 140).Select(number => job with { Number = (ulong)number })];

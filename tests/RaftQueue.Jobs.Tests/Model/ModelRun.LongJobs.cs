@@ -12,7 +12,7 @@ namespace RaftQueue.Jobs.Tests.Model;
 /// </summary>
 public sealed partial class ModelRun
 {
-    /// <summary>The verbs from this one on that come before <see cref="FirstDefaultsVerb"/> select the steps of this file.</summary>
+    /// <summary>The verbs from this one until <see cref="FirstDefaultsVerb"/> select long jobs and messages.</summary>
     public const int FirstLongJobVerb = 31;
 
     private static readonly string LargeState = $"\"{new string('s', JobLimits.MaxInlineBytes)}\"";

@@ -50,7 +50,7 @@ public sealed partial class JobModel
             (job.RunAt, job.Version) = (Math.Min(job.RunAt, Now), job.Version + 1);
     }
 
-    /// <summary>Returns whether the job must not start over, because the request does not say what happens to its messages.</summary>
+    /// <summary>Returns whether the job must not start over, because the request makes no choice about its messages.</summary>
     private bool LacksChoice(ModelJob job, MessageChoice choice) =>
         Gates.RequiresMessageChoice && choice == MessageChoice.None && job.Mailbox.HasMessages;
 

@@ -141,7 +141,7 @@ internal sealed class ModelLines(JobModel model)
         return PredecessorOf(holder);
     }
 
-    /// <summary>Jobs of different types can hold one derived key. Only the job itself, or else the oldest, counts as its holder.</summary>
+    /// <summary>Several types can hold one derived key. Only the job itself, or else the oldest holder, counts.</summary>
     private static IEnumerable<ModelJob> LineOf(ModelJob job)
     {
         ModelJob? holder = job.HoldsKey ? job : job.Queue.JobsWith(job.Key).FirstOrDefault(other => other.HoldsKey);

@@ -123,7 +123,7 @@ public sealed class ModelJob
     /// <summary>The <see cref="GroupWaitPosition"/> to which the member of an ordered batch returns, or 0.</summary>
     public long KeptPosition { get; set; }
 
-    /// <summary>Whether the job goes before the later jobs of its group that have not started, whenever they became due.</summary>
+    /// <summary>Whether the job goes before the later jobs of its group that have not started.</summary>
     public bool KeepsPlace { get; set; }
 
     /// <summary>Whether the job is dead, and its group waits for it.</summary>

@@ -36,7 +36,7 @@ internal sealed record ModelKey(string Text, bool ComparesType = false, string? 
             : new(job.Key!);
     }
 
-    /// <summary>Returns a payload without whitespace if it is JSON. This matches the store for strings of letters and digits.</summary>
+    /// <summary>Returns a JSON payload without whitespace. This matches the store for strings of letters and digits.</summary>
     public static string? Canonical(PayloadKind kind, string? payload) =>
         kind == PayloadKind.Json ? JsonSerializer.Serialize(JsonNode.Parse(payload!)) : payload;
 

@@ -76,7 +76,7 @@ internal sealed class VersionWatch(JobModel model, Action<string> report, bool i
         }
     }
 
-    /// <summary>A retry must not go before a later version that is unfinished. It waits for one that is in an older job.</summary>
+    /// <summary>A retry must not precede an unfinished later version. It may follow one that an older job contains.</summary>
     private static bool WasRequested(ModelJob job, Content own, ModelJob other, Content later) =>
         later.FinishedAt < own.RetriedAt || (other.Sequence < job.Sequence && later.ConfirmedAt < own.RetriedAt);
 

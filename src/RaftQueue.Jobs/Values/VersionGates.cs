@@ -73,6 +73,9 @@ public readonly record struct VersionGates(byte ClusterVersion)
     /// <summary>Whether an extend can change the resume state with a <see cref="ResumePatch"/>.</summary>
     public bool HasResumePatches => ClusterVersion >= ResumePatchVersion;
 
+    /// <summary>Whether the promises of the following gates apply. Checkers ask this, to notice a missing gate.</summary>
+    public bool PromisesSafeDefaults => ClusterVersion >= SafeDefaultsVersion;
+
     /// <summary>Whether a replacement of a job that has started runs after that job.</summary>
     public bool RunsLatestVersionLast => ClusterVersion >= SafeDefaultsVersion;
 

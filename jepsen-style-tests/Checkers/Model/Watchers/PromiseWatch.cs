@@ -17,7 +17,7 @@ public abstract class PromiseWatch
     private protected JobModel Model { get; }
 
     /// <summary>Whether the promise covers what happens now.</summary>
-    private protected bool IsActive => _ignoresVersion || Model.Gates.ClusterVersion >= VersionGates.SafeDefaultsVersion;
+    private protected bool IsActive => _ignoresVersion || Model.Gates.PromisesSafeDefaults;
 
     /// <summary>Checks all promises from now on.</summary>
     /// <param name="report">Receives each violation, and the property that it breaks.</param>

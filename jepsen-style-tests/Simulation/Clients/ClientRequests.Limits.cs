@@ -75,18 +75,11 @@ internal sealed partial class ClientRequests
         if (workload.HasNamedLimits && OneIn(2))
             patch.OtherDefaults.Add(("limits", OneIn(4) ? null : SomeLimits()));
         if (OneIn(2))
-            patch.Limits.Add(("rate", OneIn(3) ? null : Rate()));
+            patch.Limits.Add(("rate", OneIn(3) ? null : Settings.Rate()));
         if (OneIn(4))
             patch.Limits.Add(("maxJobs", OneIn(3) ? null : 1 + _random.NextBelow(40)));
         if (OneIn(2))
-            patch.Limits.Add(
-                (
-                    "onFull",
-                    OneIn(3) ? null
-                    : OneIn(4) ? "reject"
-                    : "wait"
-                )
-            );
+            patch.Limits.Add(("onFull", Settings.OnFull()));
         if (!OneIn(4))
             patch.Limits.Add(("deadLetterQueue", OneIn(6) ? null : DeadLetterQueue(operation.Queue)));
         return Submit(operation, ClientCommands.PutQueue(operation, patch));
@@ -136,13 +129,5 @@ internal sealed partial class ClientRequests
             .Node!.EnqueueAsync(operation.Shard, Encoding.UTF8.GetBytes(queue), body, operation.WaitMs, disconnect.Token)
             .AsTask();
         return new ClientCall(operation, _node.Node, disconnect) { Command = pending };
-    }
-
-    private ModelMap Rate()
-    {
-        var rate = new ModelMap { ["permits"] = 1 + _random.NextBelow(20), ["perMs"] = 1 + _random.NextBelow(2_000) };
-        if (OneIn(2))
-            rate.Set("burst", OneIn(4) ? null : 1 + _random.NextBelow(10));
-        return rate;
     }
 }

@@ -64,11 +64,8 @@ internal sealed partial class ClientRequests
     {
         Operation put = New(OperationKind.PutQueue, OrderedQueue(), key: OneIn(4) ? OwnKey : null);
         var patch = new SettingsPatch();
-        put.SetsHold = !OneIn(3);
         if (new VersionGates(_node.Node!.ClusterVersionOf(put.Shard)).HoldsGroupsAtDeadJobs)
-            patch.Limits.Add(("onDead", put.SetsHold ? "hold" : "continue"));
-        else
-            put.SetsHold = false;
+            patch.Limits.Add(("onDead", (put.SetsHold = !OneIn(3)) ? "hold" : "continue"));
         return Submit(put, ClientCommands.PutQueue(put, patch));
     }
 }

@@ -1,8 +1,6 @@
-using System.Runtime.InteropServices;
 using RaftQueue.Checkers;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs;
-using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
@@ -85,30 +83,6 @@ internal sealed partial class SeedEnd
     /// Returns the jobs of all shards that match the filter, reading each shard from the node with the highest applied index. No
     /// virtual time passes, so the result is consistent across shards.
     /// </summary>
-    private List<(JobId Id, JobSnapshot State)> FindJobs(ModelFilter filter)
-    {
-        using var encoded = new PooledBuffer();
-        filter.Encoded().Write(new MessagePackWriter(encoded));
-        Require.Readable(JobFilter.TryRead(encoded.WrittenSpan, out JobFilter wanted));
-        var jobs = new List<(JobId, JobSnapshot)>();
-        using var view = new PooledBuffer();
-        for (int shard = 0; shard < workload.Shards; shard++)
-        {
-            JobStore store = NewestStore(new ShardId((ushort)shard));
-            using var found = new PooledBuffer();
-            long next = 0;
-            do next = store.FindJobs(wanted, default, new ListedJob(long.MaxValue, ulong.MaxValue, 0), next, found);
-            while (next != 0);
-
-            foreach (ListedJob listed in MemoryMarshal.Cast<byte, ListedJob>(found.WrittenSpan))
-            {
-                var id = new JobId(listed.Sequence, new ShardId((ushort)shard), listed.Slot);
-                view.Clear();
-                if (store.TryWriteJob(id, withPayload: false, new MessagePackWriter(view)))
-                    jobs.Add((id, JobSnapshot.Read(view.WrittenSpan, out _)));
-            }
-        }
-
-        return jobs;
-    }
+    private List<(JobId Id, JobSnapshot State)> FindJobs(ModelFilter filter) =>
+        [.. Enumerable.Range(0, workload.Shards).SelectMany(shard => NewestStore(new ShardId((ushort)shard)).Snapshots(filter))];
 }

@@ -18,13 +18,7 @@ internal sealed partial class SeedEnd
         List<(JobId Id, JobSnapshot State)> heads = FindJobs(new ModelFilter { States = [JobState.Dead] });
         heads.RemoveAll(job => !job.State.HoldsGroup);
         foreach ((JobId id, _) in heads)
-        {
-            if (id.Sequence % 2 == 0 && _retriedHeads.Add(id))
-                CancelOrRetry(OperationKind.Retry, id);
-            else
-                CancelOrRetry(OperationKind.Cancel, id);
-        }
-
+            CancelOrRetry(id.Sequence % 2 == 0 && _retriedHeads.Add(id) ? OperationKind.Retry : OperationKind.Cancel, id);
         tally.Exemptions.Count(Exemption.HeldGroup, heads.Count);
         return heads.Count > 0;
     }

@@ -1,5 +1,3 @@
-using RaftQueue.Jobs;
-
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>

@@ -102,7 +102,9 @@ public static class UniqueChecker
             .Shards[holder.Job.Shard.Value]
             .Jobs.Where(job => IsThird(job.Sequence, job.Queue.Name, job.Key))
             .Any(job =>
-                job.Sequence > holder.Job.Sequence || !job.State.IsFinished() || job.FinishedIn >= version.Call.Index.Value
+                job.Sequence > holder.Job.Sequence
+                || !job.State.IsFinished()
+                || (job.DeletedUnfinishedIn ?? job.FinishedIn) >= version.Call.Index.Value
             );
     }
 

@@ -254,7 +254,7 @@ public sealed partial class JobModel
                 job.Reason = JobReason.None;
             job.AwaitsDependencies = false;
             RemoveFromLists(job);
-            job.State = JobState.Cancelled;
+            (job.State, job.DeletedUnfinishedIn) = (JobState.Cancelled, Index);
             Lines.Leave(job);
         }
 

@@ -379,6 +379,9 @@ public sealed class ModelJob
     /// <summary>The log index at which the job last finished.</summary>
     public long FinishedIn { get; set; }
 
+    /// <summary>The index of the entry that deleted the job before it had finished, if any.</summary>
+    public long? DeletedUnfinishedIn { get; set; }
+
     public bool Retrying { get; set; }
 
     /// <summary>Whether the job, if it is scheduled, waits for its handler's delay, or was postponed and then nacked.</summary>

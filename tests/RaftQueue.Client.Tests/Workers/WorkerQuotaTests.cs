@@ -94,10 +94,14 @@ public sealed class WorkerQuotaTests
             MaxPrefetch = 0,
             OnError = _errors.Enqueue,
         };
-        return new Worker(client, options, (run, _) =>
+        int started = 0;
+        return new Worker(client, options, async (run, _) =>
         {
+            // The worker handles a postponement concurrently with the next job, and has done so when it reports the warning.
+            if (++started > 1)
+                await UntilAsync(() => !_errors.IsEmpty);
             run.Then("full", new NewJob());
-            return Task.FromResult(JobOutcome.Done());
+            return JobOutcome.Done();
         });
     }
 }

@@ -74,7 +74,10 @@ internal struct OperationRecord
     public UInt48 AfterTime;
     public ulong AfterSequence;
 
-    /// <summary>When scanning a list, the slot of the next job to examine, or 0 at the end.</summary>
+    /// <summary>
+    /// When scanning a list, the slot of the next job to examine, or 0 at the end. In a tree whose keys are not unique, the slot
+    /// of the last job examined.
+    /// </summary>
     public UInt48 Cursor;
 
     /// <summary>
@@ -105,7 +108,7 @@ internal struct OperationRecord
     /// The position after which the operation resumes its scan, just past the last job that it examined. Used only for jobs that
     /// are stored in a sorted tree rather than a list.
     /// </summary>
-    public readonly TreeEntry Position => new(AfterTime, (long)AfterSequence, TreeEntry.MaxValue);
+    public readonly TreeEntry Position => new(AfterTime, (long)AfterSequence, Cursor != 0 ? Cursor : TreeEntry.MaxValue);
 
     /// <summary>
     /// Whether the operation cancels or deletes unfinished jobs. Such an operation must process a matching job before anything

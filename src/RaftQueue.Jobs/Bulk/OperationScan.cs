@@ -104,6 +104,9 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
 
         bool hasNext = queue.TryNext(record.Stage, record.Position, out TreeEntry next);
         (slot, record.AfterTime, record.AfterSequence) = (next.Value, next.Major, (ulong)next.Minor);
+        // The jobs of a group that retries have displaced share one turn.
+        if (record.Stage == OperationStage.Blocked && _state.Gates.ReturnsRetriesToPlace)
+            record.Cursor = slot;
         return hasNext;
     }
 }

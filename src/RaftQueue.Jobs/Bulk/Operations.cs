@@ -185,7 +185,7 @@ internal sealed class Operations
     {
         foreach (RunningOperation operation in _running)
         {
-            if (operation.Record.Cursor == slot)
+            if (operation.Record.Cursor == slot && !operation.Record.Stage.IsInTree())
                 operation.Record.Cursor = next;
         }
     }

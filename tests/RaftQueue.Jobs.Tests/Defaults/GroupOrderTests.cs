@@ -120,6 +120,18 @@ public sealed class GroupOrderTests
     }
 
     [Fact]
+    public void APurgeFindsEveryJobThatARetryHasDisplaced()
+    {
+        using var q = new DefaultsShard();
+        q.Set("groupConcurrency", 3L);
+        Events(q, 1, 2, 3, 4, 5, 6);
+        q.LeaseAll().ForEach(lease => q.Kill(lease));
+        q.Redrive();
+        q.Run(CommandType.Purge, Bodies.Operation(DefaultsShard.Queue));
+        Assert.Equal("", q.Drain());
+    }
+
+    [Fact]
     public void TheResponseThatEndsHoldingCountsNoHeldGroup()
     {
         using DefaultsShard q = Holding();

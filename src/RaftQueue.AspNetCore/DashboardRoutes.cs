@@ -19,6 +19,7 @@ internal static class DashboardRoutes
         ("v1/dead/reasons", ["GET"]),
         ("v1/jobs", ["GET"]),
         ("v1/jobs/bulk", ["POST"]),
+        ("v1/jobs/count", ["GET"]),
         ("v1/jobs/{resource}", ["GET", "PATCH", "DELETE"]),
         ("v1/jobs/{resource}/complete", ["POST"]),
         ("v1/jobs/{resource}/dependencies", ["GET"]),

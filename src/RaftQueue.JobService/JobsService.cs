@@ -118,6 +118,17 @@ public sealed class JobsService(Node node, AccessService access)
         return read.Decided && read.Found && JobAccess.ViewOf(read) is var job && caller.MayUse(job.Queue) ? job.State : null;
     }
 
+    /// <summary>Explains a rejected retry. Returns null if the job is gone, or no leader confirms the read.</summary>
+    public async Task<RetryObstacle?> FindRetryObstacleAsync(JobId id, ResultCode code, bool force)
+    {
+        RetryObstacle? obstacle = null;
+        ReadOutcome read = await node.ReadAsync(id.Shard, ReadConsistency.Linearizable, id, (store, job, _) =>
+                (obstacle = store.Bulk.FindRetryObstacle(job, code, force)) is not null
+            )
+            .ConfigureAwait(false);
+        return read.Decided ? obstacle : null;
+    }
+
     /// <summary>Cancels a job. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>
     /// <param name="force">Whether to end the job's lease.</param>
     public Task<JobOutcome> CancelAsync(Caller caller, JobId id, long? ifVersion, bool force = false) =>

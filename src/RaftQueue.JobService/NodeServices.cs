@@ -35,6 +35,8 @@ public sealed class NodeServices(Node node, Func<string, string> redact, AccessS
 
     public JobLists Lists { get; } = new(node);
 
+    public JobCounter Counter => new(node, Lists);
+
     public OperationService Operations { get; } = new(node);
 
     public ScheduleService Schedules { get; } = new(node);

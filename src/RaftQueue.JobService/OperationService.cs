@@ -126,11 +126,22 @@ public sealed class OperationService(Node node)
         bool done = known.TrueForAll(part => part.Done);
         if (done && known.Count < parts.Count)
             return null;
-        return new OperationView(
-            done,
-            known.Sum(part => part.Matched),
-            known.Sum(part => part.Changed),
-            known.Sum(part => part.Skipped)
-        );
+        long skipped = known.Sum(part => part.Skipped);
+        return new OperationView(done, known.Sum(part => part.Matched), known.Sum(part => part.Changed), skipped)
+        {
+            SkippedBy = SumReasons([.. known.SelectMany(static part => part.SkippedBy ?? [])], skipped),
+        };
     }
+
+    /// <summary>The reasons add up to <paramref name="skipped"/>, also if the cluster was upgraded during the operation.</summary>
+    private static List<(SkipReason, long)>? SumReasons(List<(SkipReason Reason, long Jobs)> recorded, long skipped) =>
+        recorded.Count == 0
+            ? null
+            :
+            [
+                .. recorded
+                    .Append((Reason: SkipReason.Unknown, Jobs: skipped - recorded.Sum(static one => one.Jobs)))
+                    .Where(static one => one.Jobs > 0)
+                    .GroupBy(static one => one.Reason, static (reason, all) => (reason, all.Sum(static one => one.Jobs))),
+            ];
 }

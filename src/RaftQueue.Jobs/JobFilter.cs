@@ -60,6 +60,21 @@ public ref struct JobFilter
     /// <summary>Matches only jobs that succeeded with unread messages.</summary>
     public bool HasUnreadMessages;
 
+    /// <summary>The schedule that created the job.</summary>
+    public ReadOnlySpan<byte> Schedule;
+
+    /// <summary>Matches the dead and retrying jobs whose last failure was after this time, in Unix ms.</summary>
+    public long? FailedAfterMs;
+
+    /// <summary>Matches the dead and retrying jobs whose last failure was before this time, in Unix ms.</summary>
+    public long? FailedBeforeMs;
+
+    /// <summary>
+    /// Excludes the dead and retrying jobs whose last failure was at or after this time, in Unix ms. Unlike
+    /// <see cref="FailedBeforeMs"/>, it does not exclude jobs in other states.
+    /// </summary>
+    public long? NotFailedSinceMs;
+
     /// <summary>
     /// The <see cref="QueuePatterns"/> to which a search is restricted, or empty for none. It is not part of the encoding.
     /// </summary>
@@ -74,16 +89,26 @@ public ref struct JobFilter
     /// <summary>Restricts a search to external jobs. It is not part of the encoding.</summary>
     public bool OnlyExternal;
 
+    /// <summary>Restricts a count to dead jobs and to those that a cancel applies to. It is not part of the encoding.</summary>
+    public bool OnlyCancellableOrDead;
+
     /// <summary>Whether the filter has no criteria and therefore matches every job.</summary>
-    public readonly bool IsEmpty =>
-        Queue.IsEmpty
-        && States == 0
-        && !NeedsContent
+    public readonly bool IsEmpty => Queue.IsEmpty && States == 0 && Retrying is null && TestsOnlyQueueAndState;
+
+    /// <summary>Whether the filter tests nothing but the queue, the state and <see cref="Retrying"/>.</summary>
+    public readonly bool TestsOnlyQueueAndState =>
+        !NeedsContent
         && CreatedAfterMs is null
         && CreatedBeforeMs is null
-        && Retrying is null
         && !HoldsGroup
-        && !HasUnreadMessages;
+        && !HasUnreadMessages
+        && HoldsLimit.IsEmpty
+        && !OnlyExternal;
+
+    /// <summary>Whether the filter matches only dead and retrying jobs, because it bounds their last failure.</summary>
+    public readonly bool RequiresFailure => FailedAfterMs is not null || FailedBeforeMs is not null;
+
+    internal readonly bool TestsFailureTime => RequiresFailure || NotFailedSinceMs is not null;
 
     /// <summary>
     /// Whether matching a job against this filter requires data that is stored outside the job's fixed-size record.
@@ -96,7 +121,9 @@ public ref struct JobFilter
         || !Group.IsEmpty
         || HasText
         || !Ids.IsEmpty
-        || Parent is not null;
+        || Parent is not null
+        || !Schedule.IsEmpty
+        || TestsFailureTime;
 
     internal readonly int TagCount => new MessagePackReader(Tags).TryReadArrayHeader(out int count) ? count : 0;
 
@@ -147,6 +174,13 @@ public ref struct JobFilter
             writer.WriteBool(true);
         if (record.BeginOptional(HasUnreadMessages))
             writer.WriteBool(true);
+        if (record.BeginOptional(!Schedule.IsEmpty))
+            writer.WriteString(Schedule);
+        foreach (long? time in (ReadOnlySpan<long?>)[FailedAfterMs, FailedBeforeMs, NotFailedSinceMs])
+        {
+            if (record.BeginOptional(time is not null))
+                writer.WriteInt64OrNil(time);
+        }
     }
 
     /// <summary>Returns false if the encoding is invalid or a value is out of range.</summary>
@@ -175,7 +209,36 @@ public ref struct JobFilter
             && (reader.TryReadAbsent(ref rest) || JobIdEncoding.TryRead(ref reader, out filter.Parent))
             && reader.TryReadOptionalFlag(ref rest, out filter.HoldsGroup)
             && reader.TryReadOptionalFlag(ref rest, out filter.HasUnreadMessages)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadQueueName(out filter.Schedule))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64OrNil(out filter.FailedAfterMs))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64OrNil(out filter.FailedBeforeMs))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64OrNil(out filter.NotFailedSinceMs))
             && reader.TryEndRecord(rest);
+    }
+
+    /// <summary>Returns the filter without the jobs that were created or failed at or after a time, in Unix ms.</summary>
+    public readonly JobFilter AsOf(long timeMs) =>
+        this with
+        {
+            CreatedBeforeMs = Math.Min(timeMs, CreatedBeforeMs ?? timeMs),
+            NotFailedSinceMs = timeMs,
+        };
+
+    /// <summary>Returns the filter as a release of that version reads it, which skips the fields that it does not know.</summary>
+    public readonly JobFilter KnownTo(VersionGates gates)
+    {
+        JobFilter known = this;
+        known.HoldsGroup &= gates.HoldsGroupsAtDeadJobs;
+        known.HasUnreadMessages &= gates.KeepsUnreadMessages;
+        return gates.FiltersByScheduleAndFailure
+            ? known
+            : known with
+            {
+                Schedule = default,
+                FailedAfterMs = null,
+                FailedBeforeMs = null,
+                NotFailedSinceMs = null,
+            };
     }
 
     internal readonly bool AllowsId(ShardId shard, ulong sequence)
@@ -195,7 +258,8 @@ public ref struct JobFilter
     public readonly bool AllowsState(JobState state) =>
         (States == 0 || (States & (1 << (int)state)) != 0)
         && (!HoldsGroup || state == JobState.Dead)
-        && (!HasUnreadMessages || state == JobState.Succeeded);
+        && (!HasUnreadMessages || state == JobState.Succeeded)
+        && (!RequiresFailure || state is JobState.Dead or JobState.Scheduled);
 
     /// <summary>
     /// Checks the criteria that need only the job's fixed-size record, such as its state and enqueue time. The caller must
@@ -207,12 +271,19 @@ public ref struct JobFilter
         && (!HasUnreadMessages || job.HasUnreadMessages)
         && !(job.CreatedAt <= CreatedAfterMs)
         && !(job.CreatedAt >= CreatedBeforeMs)
-        && (Retrying is null || Retrying == job.Has(JobFlags.Retrying));
+        && (Retrying is null || Retrying == job.Has(JobFlags.Retrying))
+        && (!RequiresFailure || job.IsDeadOrRetrying)
+        && (!OnlyCancellableOrDead || job.IsCancellable || job.IsRedrivable);
+
+    /// <param name="failedAtMs">The last failure of a dead or retrying job, or null for any other job.</param>
+    internal readonly bool MatchesFailure(long? failedAtMs) =>
+        failedAtMs is { } at ? !(at <= FailedAfterMs || at >= FailedBeforeMs || at >= NotFailedSinceMs) : !RequiresFailure;
 
     internal readonly bool Matches(scoped in RareFields rare) =>
         (Type.IsEmpty || Type.SequenceEqual(JobContent.FindText(rare.Content, ContentField.Type)))
         && (UniqueKey.IsEmpty || UniqueKey.SequenceEqual(rare.UniqueKey))
         && (Group.IsEmpty || Group.SequenceEqual(rare.Group))
+        && (Schedule.IsEmpty || Schedule.SequenceEqual(rare.Schedule))
         && (Parent is not { } parent || (rare.Parent?.Sequence == parent.Sequence && rare.Parent?.Shard == parent.Shard))
         && (Tags.IsEmpty || HasAll(JobContent.Find(rare.Content, ContentField.Tags)));
 

@@ -17,11 +17,7 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
-        filter = filter with
-        {
-            HoldsGroup = filter.HoldsGroup && Gates.HoldsGroupsAtDeadJobs,
-            HasUnreadMessages = filter.HasUnreadMessages && Gates.KeepsUnreadMessages,
-        };
+        filter = filter.KnownTo(Gates);
         ModelQueue? queue = filter.Queue is null ? null : Queue(filter.Queue);
         if (filter.Queue is not null && queue is null)
             return Head(ResultCode.QueueNotFound);
@@ -57,13 +53,15 @@ public sealed partial class JobModel
     private void Change(ModelOperation operation, ModelJob job)
     {
         string label = $"{operation.Action} of {job.State}{(job.TouchedAt > operation.AcceptedAt ? ", changed since" : "")}";
-        bool changed = TryChange(operation, job);
-        if (changed)
+        SkipReason? skipped = TryChange(operation, job);
+        if (skipped is null)
             operation.ChangedJobs.Add(job);
         else
             operation.Skipped++;
+        if (skipped is { } reason && Gates.CountsSkipReasons)
+            operation.SkippedBy[reason] = operation.SkippedBy.GetValueOrDefault(reason) + 1;
         if (operation.Type == CommandType.Bulk)
-            Coverage.Add(changed ? label : $"{label}, skipped");
+            Coverage.Add(skipped is null ? label : $"{label}, skipped");
         TrimAfterFinish();
     }
 
@@ -97,38 +95,33 @@ public sealed partial class JobModel
         return !job.IsRemoved;
     }
 
-    private bool TryChange(ModelOperation operation, ModelJob job)
+    private SkipReason? TryChange(ModelOperation operation, ModelJob job)
     {
+        if (operation.Action == BulkAction.Cancel && !operation.AppliesTo(job, job.State))
+            return SkipReason.NoLongerMatches;
         if (operation.Action == BulkAction.Cancel)
-            return operation.AppliesTo(job, job.State) && TryCancel(job);
-        if (
-            operation.Action != BulkAction.Delete
-            && job is { State: JobState.Dead or JobState.Cancelled, Reason: JobReason.External }
-        )
+            return TryCancel(job) ? null : SkipReason.AlreadyCancelling;
+        if (operation.ProtectionOf(job) is { } protection)
         {
-            Coverage.Add("rejections that a bulk operation skipped");
-            return false;
+            Coverage.Add(ModelSkips.LabelOf(protection));
+            return protection;
         }
 
         if (operation.Action is BulkAction.Move or BulkAction.MoveBack)
-            return operation.AppliesTo(job, job.State) && TryMove(operation, job);
+            return operation.AppliesTo(job, job.State) ? TryMove(operation, job) : SkipReason.NoLongerMatches;
         if (!operation.IsPurge && !operation.Matches(job, job.State))
-            return false;
+            return SkipReason.NoLongerMatches;
         if (operation.Action == BulkAction.Retry)
         {
             bool isOverruled = _running.Exists(cancel => Overrules(cancel, operation) && cancel.Matches(job, JobState.Ready));
-            if (job.DependsOnRejection)
-                Coverage.Add("dependents of rejections that a bulk retry skipped");
-            if (job.IsOutdated)
-                Coverage.Add("outdated versions that a bulk retry skipped");
-            return !isOverruled && !job.DependsOnRejection && !job.IsOutdated && MakeReadyAgain(job) == ResultCode.Ok;
+            return isOverruled ? SkipReason.CancelledLater : ModelSkips.OfRetry(job, MakeReadyAgain(job));
         }
 
         if (operation.Action == BulkAction.RetryNow)
             EndBackoff(job);
         else
             Delete(job);
-        return true;
+        return null;
     }
 
     private void EndBackoff(ModelJob job)

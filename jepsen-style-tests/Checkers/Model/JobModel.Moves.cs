@@ -29,27 +29,22 @@ public sealed partial class JobModel
     /// <summary>
     /// Moves a job. A job stays if it has dependencies or dependents, or waits to be completed by its id.
     /// </summary>
-    private bool TryMove(ModelOperation operation, ModelJob job)
+    private SkipReason? TryMove(ModelOperation operation, ModelJob job)
     {
         bool movesBack = operation.Action == BulkAction.MoveBack && job.DiedIn.Count > 0;
         string? to = movesBack ? job.Origin!.Split(" in ")[1] : operation.To;
         if (to is null || operation.IsStopped)
-            return false;
+            return operation.IsStopped ? SkipReason.Stopped : SkipReason.NoTarget;
         if (operation.Action == BulkAction.MoveBack && operation.Caller?.MayUse(to) == false)
-            return false;
-        bool isTied =
-            job.Dependencies.Count > 0
-            || job.HasDependents
-            || job.Mailbox.IsInUse
-            || (Gates.KeepsWaitingExternalJobs && job.AwaitsEvent);
-        if (to == job.Queue.Name || job.IsInTransit || isTied || (Gates.KeepsFinishedExternalJobs && job.IsExternal))
-            return false;
-        if (ModelLines.IsOrdered(job))
-            return false;
-        if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues))
-            return false;
+            return SkipReason.Forbidden;
+        if (ModelSkips.OfMove(job, to, Gates) is { } tie)
+            return tie;
+        if (Settings.Shards == 0)
+            return SkipReason.NoTarget;
+        if (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues)
+            return SkipReason.TooManyQueues;
         if (ExceededQuota([to], anyShard: true) is not null)
-            return false;
+            return SkipReason.QuotaExceeded;
         long runAt = job.State == JobState.Dead ? Now : job.RunAt;
         var move = new ModelMove(
             to,
@@ -72,7 +67,7 @@ public sealed partial class JobModel
             Send(ShardOf(to), (job, move));
         if (!IsOwn(to))
             operation.LastMessage = Sent[^1];
-        return true;
+        return null;
     }
 
     /// <summary>Creates the moved job in its target queue, regardless of that queue's limits.</summary>

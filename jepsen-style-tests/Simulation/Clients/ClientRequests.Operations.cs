@@ -29,7 +29,8 @@ internal sealed partial class ClientRequests
         BulkAction[] frequent = [BulkAction.Cancel, BulkAction.Retry, BulkAction.RetryNow, BulkAction.Move];
         BulkAction action = OneIn(9) ? BulkAction.Delete : frequent[_random.NextBelow(frequent.Length)];
         bool isNarrow = action is BulkAction.Cancel or BulkAction.Move && !OneIn(6);
-        ModelFilter filter = Filter(allQueues ? null : queue, isNarrow);
+        var gates = new VersionGates(_node.Node!.ClusterVersionOf(shard));
+        ModelFilter filter = Filter(allQueues ? null : queue, isNarrow).KnownTo(gates);
         var change = new Operation
         {
             Id = history.NextId,
@@ -75,6 +76,10 @@ internal sealed partial class ClientRequests
             CreatedAfter = (isNarrow && criterion > 3) || OneIn(6) ? now - _random.NextBelow(isNarrow ? 2_000 : 30_000) : null,
             CreatedBefore = OneIn(6) ? now - _random.NextBelow(10_000) : null,
             Retrying = criterion == 5 ? true : null,
+            Schedule = criterion == 6 ? Workload.Schedules[0] : null,
+            FailedAfter = criterion == 7 ? now - 5_000 : null,
+            FailedBefore = criterion == 8 ? now - 1_000 : null,
+            NotFailedSince = criterion is 9 or 10 ? now - 1_000 : null,
         };
     }
 

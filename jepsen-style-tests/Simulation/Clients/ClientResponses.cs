@@ -112,7 +112,7 @@ internal static class ClientResponses
         if (operation.Kind == OperationKind.ReadOperation)
         {
             Require.Readable(OperationView.TryRead(ref reader, out OperationView view));
-            operation.Response = ResultText.Operation(view.Done, view.Matched, view.Changed, view.Skipped);
+            operation.Response = ResultText.Operation(view);
             return;
         }
 

@@ -45,14 +45,9 @@ public sealed class JobLists(Node node) : IDisposable
         CancellationToken cancellationToken
     )
     {
-        var criteria = new SearchCriteria(query.Filter, caller.Queues)
-        {
-            HoldsLimit = query.HoldsLimit,
-            Tree = query.Tree,
-            OnlyExternal = query.FindsExternalByKey,
-        };
+        SearchCriteria criteria = CriteriaOf(caller, query);
         IReadOnlyList<ShardId> shards = ShardsOf(caller, query);
-        using var pace = new SearchPace(criteria.Decode().HasText ? _textSearchTurns : null, node.Clock);
+        using SearchPace pace = PaceOf(criteria);
         if (await _search.FindAsync(criteria, shards, after, pace, cancellationToken).ConfigureAwait(false) is not { } found)
             return null;
         if (found.Progress is not null)
@@ -90,7 +85,17 @@ public sealed class JobLists(Node node) : IDisposable
         return new JobPage(parts, last);
     }
 
-    private IReadOnlyList<ShardId> ShardsOf(Caller caller, JobQuery query)
+    internal static SearchCriteria CriteriaOf(Caller caller, JobQuery query) =>
+        new(query.Filter, caller.Queues)
+        {
+            HoldsLimit = query.HoldsLimit,
+            Tree = query.Tree,
+            OnlyExternal = query.FindsExternalByKey,
+        };
+
+    internal SearchPace PaceOf(SearchCriteria criteria) => new(criteria.Decode().HasText ? _textSearchTurns : null, node.Clock);
+
+    internal IReadOnlyList<ShardId> ShardsOf(Caller caller, JobQuery query)
     {
         if (query.Queue.Length > 0)
             caller.RequireQueue(query.Queue);

@@ -65,17 +65,9 @@ internal sealed class BulkOperations(
         ResultCode code = command.To.IsEmpty ? ResultCode.Ok : _state.Admission.Check(command.To, 0, _state.IsOwn(command.To));
         if (code != ResultCode.Ok)
             return code;
-        command.Filter.HoldsGroup &= _state.Gates.HoldsGroupsAtDeadJobs;
-        command.Filter.HasUnreadMessages &= _state.Gates.KeepsUnreadMessages;
-        bool cancelsDead = command.Filter.HoldsGroup && command.Action == BulkAction.Cancel;
-        int states = 0;
-        foreach (JobState each in Enum.GetValues<JobState>())
-        {
-            if (command.Filter.AllowsState(each) && (cancelsDead || command.Action.AppliesTo(each)))
-                states |= BitOf(each);
-        }
-
-        return Accept(Begin(CommandType.Bulk, command.Action, queue, command.Filter with { States = states }, command.To));
+        JobFilter filter = command.Filter.KnownTo(_state.Gates);
+        filter.States = command.Action.SelectedStates(filter);
+        return Accept(Begin(CommandType.Bulk, command.Action, queue, filter, command.To));
     }
 
     public ResultCode CancelTree(ReadOnlySpan<byte> body)
@@ -88,7 +80,7 @@ internal sealed class BulkOperations(
             return ResultCode.JobNotFound;
         if (_operations.IsFull)
             return ResultCode.OperationsFull;
-        OperationId id = Begin(CommandType.CancelTree, BulkAction.Cancel, queue: null, command.Filter);
+        OperationId id = Begin(CommandType.CancelTree, BulkAction.Cancel, queue: null, command.Filter.KnownTo(_state.Gates));
         RunningOperation operation = _operations.FindRunning(id.Number)!;
         // A tree needs no scan, and includes the children that are created after this entry.
         (operation.Record.Phase, operation.Record.Through) = (OperationPhase.Processing, ulong.MaxValue);
@@ -274,58 +266,73 @@ internal sealed class BulkOperations(
         if (operation.Selection.TryFind(next.Sequence, out JobSelection.Entry left))
             operation.Selection.Remove(left);
         if (exists)
-            operation.Count(TryChange(operation, queue, next.Slot, ref job));
+            _operations.Count(operation, TryChange(operation, queue, next.Slot, ref job));
         lifecycle.TrimAfterFinish();
         return JobPoints;
     }
 
     /// <summary>
-    /// Moves, retries or deletes a job that the bulk operation selected earlier, and returns whether the job changed. For a move,
+    /// Moves, retries or deletes a job that the bulk operation selected earlier. Returns null, or why it was skipped. For a move,
     /// the job only needs to be in a movable state, even if it has become due since it was selected. For a retry or deletion it
     /// must still match the operation's filter, because it may have run again.
     /// </summary>
-    private bool TryChange(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
+    private SkipReason? TryChange(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
     {
         BulkAction action = operation.Record.Action;
         // A retry would reopen a rejected or superseded approval, and so would a move, whose copy waits again.
         if (job.State.IsFinished() && job.Reason == JobReason.External && action != BulkAction.Delete)
-            return false;
+            return SkipReason.External;
         // The dependents of such an approval would only be blocked again, and would hold their unique keys meanwhile.
         if (action == BulkAction.Retry && _state.Dependencies.Unmet.AnyRejected(job.Sequence))
-            return false;
+            return SkipReason.DependencyRejected;
         // The old version would overwrite the work of the latest one.
         if (action == BulkAction.Retry && job.IsOutdated)
-            return false;
+            return SkipReason.Superseded;
         if (action.IsMove())
-            return action.AppliesTo(job.State) && TryMove(operation, queue, slot, ref job);
+            return action.AppliesTo(job.State) ? TryMove(operation, queue, slot, ref job) : SkipReason.NoLongerMatches;
         if (!_operations.Matches(operation, job))
-            return false;
+            return SkipReason.NoLongerMatches;
         if (action == BulkAction.Retry)
-            return !_operations.IsOverruled(operation, job) && commands.TryRetry(queue, slot, job.Sequence) == ResultCode.Ok;
+            return _operations.IsOverruled(operation, job) ? SkipReason.CancelledLater : TryRetry(queue, slot, job.Sequence);
         if (action == BulkAction.RetryNow)
             lifecycle.EndBackoff(queue, slot, ref job);
         else
             lifecycle.Delete(queue, slot, ref job);
-        return true;
+        return null;
     }
 
-    private bool TryMove(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
+    private SkipReason? TryRetry(QueueState queue, long slot, ulong sequence)
+    {
+        ResultCode code = commands.TryRetry(queue, slot, sequence);
+        if (code == ResultCode.Ok)
+            return null;
+        // Looking for the holder of the job's key can evict the job.
+        bool exists = _state.TryFind(new JobId(sequence, _state.Shard, slot), out JobRecord job);
+        SkipReason? obstacle = exists ? commands.ObstacleToRetry(job, code) : null;
+        return obstacle ?? (code == ResultCode.UniqueConflict ? SkipReason.UniqueConflict : SkipReason.NoLongerMatches);
+    }
+
+    private SkipReason? TryMove(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
     {
         if (operation.Record.Type == CommandType.StopMove)
-            return false;
+            return SkipReason.Stopped;
         byte[] target =
             operation.Record.Action == BulkAction.MoveBack && _jobs.Rare(job) is { DiedIn.IsEmpty: false } letter
                 ? letter.Origin.Queue.ToArray()
                 : operation.Target;
+        if (target.Length == 0)
+            return SkipReason.NoTarget;
+        if (!operation.MayMoveTo(target))
+            return SkipReason.Forbidden;
         long? roomBytes = target.AsSpan().SequenceEqual(operation.Target) ? operation.Record.RoomBytes : null;
-        if (target.Length == 0 || !operation.MayMoveTo(target) || !moved.TryMove(queue, slot, ref job, target, ref roomBytes))
-            return false;
+        if (moved.TryMove(queue, slot, ref job, target, ref roomBytes) is { } obstacle)
+            return obstacle;
         if (roomBytes is not null)
             operation.Record.RoomBytes = roomBytes;
         // When jobs are moved to another shard, the last step is a message to that shard. Record the latest sequence number,
         // which that message took, because the operation is only reported as done once the message is delivered.
         if (!_state.IsOwn(target))
             operation.Record.LastMessage = _state.Root.LastSequence;
-        return true;
+        return null;
     }
 }

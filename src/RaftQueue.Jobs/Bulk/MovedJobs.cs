@@ -16,31 +16,29 @@ internal sealed class MovedJobs(
     ViewWriter views
 ) : JobStorePart(state)
 {
-    /// <summary>
-    /// Moves a job to queue <paramref name="to"/>. Returns false if the job is already in that queue or on its way to another, if
-    /// it must keep its id, if the shard count is not known yet, if the queue cannot be created, or if the copy
-    /// would exceed a quota.
-    /// </summary>
+    /// <summary>Moves a job to queue <paramref name="to"/>. Returns null, or why the job stays.</summary>
     /// <param name="roomBytes">See <see cref="OperationRecord.RoomBytes"/>. It is reduced by the size of the copy.</param>
-    public bool TryMove(QueueState queue, long slot, ref JobRecord job, byte[] to, ref long? roomBytes)
+    public SkipReason? TryMove(QueueState queue, long slot, ref JobRecord job, byte[] to, ref long? roomBytes)
     {
         if (to.AsSpan().SequenceEqual(queue.Name))
-            return false;
-        if (job.IsMoveInFlight || !JobCopies.CanCopy(_state, job))
-            return false;
+            return SkipReason.SameQueue;
+        if (job.IsMoveInFlight)
+            return SkipReason.Moved;
+        if (JobCopies.ObstacleOf(_state, job) is { } obstacle)
+            return obstacle;
         // Copies hold no key, so nothing would keep these versions in order.
         if (!job.State.IsFinished() && (states.Lines.MustWait(job) || states.Lines.SuccessorOf(job) is not null))
-            return false;
-        if (
-            _state.Settings.Shards == 0
-            || (_state.IsOwn(to) && _queues.Find(to) is null && _queues.Count >= _state.Settings.MaxQueues)
-        )
-            return false;
+            return SkipReason.HasVersions;
+        // Without the number of shards, the target's shard is not known.
+        if (_state.Settings.Shards == 0)
+            return SkipReason.NoTarget;
+        if (_state.IsOwn(to) && _queues.Find(to) is null && _queues.Count >= _state.Settings.MaxQueues)
+            return SkipReason.TooManyQueues;
         using var content = new PooledBuffer();
         Write(new MessagePackWriter(content), to, queue, slot, job);
         long bytes = QueueBytes.PerJob + content.Length;
         if (_state.Admission.Check(to, bytes, _state.IsOwn(to), roomBytes) != ResultCode.Ok)
-            return false;
+            return SkipReason.QuotaExceeded;
         roomBytes -= bytes;
         var target = new JobReference { Queue = to };
         lifecycle.Move(queue, slot, ref job, target);
@@ -63,7 +61,7 @@ internal sealed class MovedJobs(
         // Capture the job's final state again for clients that are waiting for it to finish, because the job may be removed
         // before they can read it.
         views.CaptureAwaited(slot, _jobs.Load(slot));
-        return true;
+        return null;
     }
 
     /// <summary>

@@ -94,6 +94,9 @@ internal struct OperationRecord
     /// <summary>For a tree, the number of <see cref="CancelEventsCommand"/> messages that have not been delivered.</summary>
     public int PendingMessages;
 
+    /// <summary>The slot of the operation's <see cref="SkipCounts"/>, or 0 until it records a reason.</summary>
+    public uint SkipCountsSlot;
+
     /// <summary>
     /// For a move to another shard, the bytes that its target's quotas had left when it began, minus those that it has sent. Null
     /// if none applied. The usage in that shard cannot serve, because it lags behind the move.

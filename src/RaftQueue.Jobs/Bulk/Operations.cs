@@ -26,6 +26,7 @@ internal sealed class Operations
     private readonly ShardState _state;
     private readonly int _header;
     private readonly RecordSlab _slab;
+    private readonly RecordSlab _skipCounts;
     private readonly List<RunningOperation> _running = [];
     private readonly SortedSet<(long RetainUntil, ulong Number, long Slot)> _finished = [];
     private ulong _number;
@@ -37,6 +38,7 @@ internal sealed class Operations
         _state = state;
         _header = header;
         _slab = new RecordSlab(state.Pages, PageNumber.Root, header, OperationRecord.StoredBytes);
+        _skipCounts = new RecordSlab(state.Pages, PageNumber.Root, RootPage.SkipCountsHeader, Unsafe.SizeOf<SkipCounts>());
         long slot;
         using (PageHandle root = state.Pages.Pin(PageNumber.Root, PageIntent.Read))
         {
@@ -113,6 +115,18 @@ internal sealed class Operations
 
     public RunningOperation? FindRunning(ulong number) => _running.Find(operation => operation.Record.Number == number);
 
+    /// <summary>Counts a processed job, which was changed unless there is a reason why it was skipped.</summary>
+    public void Count(RunningOperation operation, SkipReason? skipped)
+    {
+        if (skipped is { } reason)
+            CountSkipped(ref operation.Record, reason, 1);
+        else
+            CountChanged(ref operation.Record, 1);
+    }
+
+    public SkipCounts SkipCountsOf(in OperationRecord operation) =>
+        operation.SkipCountsSlot == 0 ? default : _skipCounts.Read<SkipCounts>(operation.SkipCountsSlot);
+
     /// <summary>Counts the work that another shard has done for an operation, unless its record has been removed.</summary>
     public void CountRemote(in OperationId id, int changed, int skipped, bool endsMessage)
     {
@@ -121,9 +135,9 @@ internal sealed class Operations
         if (running is null && !TryFind(id, out finished))
             return;
         ref OperationRecord record = ref running is null ? ref finished : ref running.Record;
-        record.Matched += changed + skipped;
-        record.Changed += changed;
-        record.Skipped += skipped;
+        CountChanged(ref record, changed);
+        // Other shards only cancel events. An event is never leased, so only the caller's queues can prevent that.
+        CountSkipped(ref record, SkipReason.Forbidden, skipped);
         record.PendingMessages -= endsMessage ? 1 : 0;
         _slab.Write(id.Slot, record);
     }
@@ -262,6 +276,8 @@ internal sealed class Operations
         OperationRecord operation = _slab.Read<OperationRecord>(slot);
         _state.Timers.Remove(TimerKind.Operation, operation.RetainUntil, operation.Number, slot);
         _finished.Remove((operation.RetainUntil, operation.Number, slot));
+        if (operation.SkipCountsSlot != 0)
+            _skipCounts.Free(operation.SkipCountsSlot);
         _slab.Free(slot);
     }
 
@@ -289,6 +305,25 @@ internal sealed class Operations
         && retry.Phase != OperationPhase.Done
         && retry.Number < cancel.Number
         && (retry.Queue == 0 || cancel.IncludesQueue(retry.Queue));
+
+    private static void CountChanged(ref OperationRecord record, int jobs)
+    {
+        record.Matched += jobs;
+        record.Changed += jobs;
+    }
+
+    private void CountSkipped(ref OperationRecord record, SkipReason reason, int jobs)
+    {
+        record.Matched += jobs;
+        record.Skipped += jobs;
+        if (jobs == 0 || !_state.Gates.CountsSkipReasons)
+            return;
+        SkipCounts counts = SkipCountsOf(record);
+        counts[(int)reason] += jobs;
+        if (record.SkipCountsSlot == 0)
+            record.SkipCountsSlot = checked((uint)_skipCounts.Allocate());
+        _skipCounts.Write(record.SkipCountsSlot, counts);
+    }
 
     private bool IsWithinShare(ulong callerHash) =>
         callerHash == 0

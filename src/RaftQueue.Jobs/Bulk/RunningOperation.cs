@@ -65,13 +65,4 @@ internal sealed class RunningOperation
     /// job, because the queues from which they came are not known in advance.
     /// </summary>
     public bool MayMoveTo(ReadOnlySpan<byte> queue) => _allowedTargets is null || QueuePatterns.Match(_allowedTargets, queue);
-
-    public void Count(bool isChanged)
-    {
-        Record.Matched++;
-        if (isChanged)
-            Record.Changed++;
-        else
-            Record.Skipped++;
-    }
 }

@@ -95,7 +95,7 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
             if (operation.Record.Type == CommandType.CancelTree)
                 Trees.Cancel(operation, slot, job);
             else
-                operation.Count(isChanged: !cancels || lifecycle.TryCancel(queue, slot, ref job));
+                _operations.Count(operation, cancels ? Cancel(queue, slot, ref job) : null);
             lifecycle.TrimAfterFinish();
             if (_jobs.TryLoad(slot, job.Sequence, out job) && !job.Has(JobFlags.Ghost))
                 continue;
@@ -105,6 +105,12 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
 
         return true;
     }
+
+    /// <summary>Cancels a job for an operation. Returns null, or why there was nothing to do.</summary>
+    public SkipReason? Cancel(QueueState queue, long slot, ref JobRecord job) =>
+        lifecycle.TryCancel(queue, slot, ref job) ? null
+        : job.State == JobState.Leased ? SkipReason.AlreadyCancelling
+        : SkipReason.NoLongerMatches;
 
     /// <summary>
     /// Moves the earliest scheduled job in <paramref name="tree"/> to the ready state. Called when that job is due.

@@ -88,9 +88,7 @@ internal sealed class JobCommands(
     public ResultCode TryRetry(QueueState queue, long slot, ulong sequence, bool force = false, MessageChoice messages = default)
     {
         JobRecord job = _jobs.Load(slot);
-        RareFields rare = _jobs.Rare(job);
-        bool acceptsLoss = force && new StoredDependencies(rare.DependsOn).ToleratesFailure;
-        if (!rare.MovedTo.IsNone || (!acceptsLoss && _state.Dependencies.Unmet.Worst(sequence, out _) == UnmetDependency.Lost))
+        if (LastingObstacle(job, force) is not null)
             return ResultCode.WrongState;
         if (job.State == JobState.Succeeded && _state.Mailboxes.LacksChoice(job, messages))
             return ResultCode.HasMessages;
@@ -122,7 +120,7 @@ internal sealed class JobCommands(
         _jobs.Run.SetResult(default);
         _jobs.Run.SetProgress(default);
         lifecycle.SaveRun(ref job);
-        rare = _jobs.Rare(job);
+        RareFields rare = _jobs.Rare(job);
         bool isExternal = rare.IsExternal;
         if (!rare.CompletedBy.IsEmpty)
             _jobs.SetRare(ref job, rare with { CompletedBy = default }, _jobs.DistrictOf(slot));
@@ -139,6 +137,23 @@ internal sealed class JobCommands(
         if (successor is { } later)
             states.AwaitPredecessorAgain(later.Slot);
         return ResultCode.Ok;
+    }
+
+    /// <summary>Returns the cause for which <see cref="TryRetry"/> returned a code, or null if it no longer applies.</summary>
+    public SkipReason? ObstacleToRetry(in JobRecord job, ResultCode code, bool force = false) =>
+        !job.State.IsFinished() ? null
+        : code != ResultCode.UniqueConflict ? LastingObstacle(job, force)
+        : _retriedKeys.HasStartedSuccessor(job) ? SkipReason.Superseded
+        : null;
+
+    private SkipReason? LastingObstacle(in JobRecord job, bool force)
+    {
+        RareFields rare = _jobs.Rare(job);
+        if (!rare.MovedTo.IsNone)
+            return SkipReason.Moved;
+        bool acceptsLoss = force && new StoredDependencies(rare.DependsOn).ToleratesFailure;
+        bool isLost = !acceptsLoss && _state.Dependencies.Unmet.Worst(job.Sequence, out _) == UnmetDependency.Lost;
+        return isLost ? SkipReason.DependencyLost : null;
     }
 
     public ResultCode ApplyChange(ReadOnlySpan<byte> body)

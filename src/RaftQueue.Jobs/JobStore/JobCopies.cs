@@ -7,12 +7,20 @@ internal static class JobCopies
     /// Returns whether nothing refers to the job's id, which a copy would not have: no dependency, no dependent, and no outside
     /// system that has yet to complete it or sends it messages.
     /// </summary>
-    public static bool CanCopy(ShardState state, in JobRecord job) =>
-        state.Jobs.Rare(job).DependsOn.IsEmpty
-        && !state.Dependencies.HasDependents(job.Sequence)
-        && !state.Mailboxes.Exists(job)
-        && !(state.Gates.KeepsWaitingExternalJobs && job.AwaitsEvent)
-        && !(state.Gates.KeepsFinishedExternalJobs && state.Jobs.Rare(job).IsExternal);
+    public static bool CanCopy(ShardState state, in JobRecord job) => ObstacleOf(state, job) is null;
+
+    /// <summary>Returns why <see cref="CanCopy"/> is false, or null.</summary>
+    public static SkipReason? ObstacleOf(ShardState state, in JobRecord job)
+    {
+        if (!state.Jobs.Rare(job).DependsOn.IsEmpty || state.Dependencies.HasDependents(job.Sequence))
+            return SkipReason.HasDependencies;
+        if (state.Mailboxes.Exists(job))
+            return SkipReason.HasMessages;
+        bool staysExternal =
+            (state.Gates.KeepsWaitingExternalJobs && job.AwaitsEvent)
+            || (state.Gates.KeepsFinishedExternalJobs && state.Jobs.Rare(job).IsExternal);
+        return staysExternal ? SkipReason.External : null;
+    }
 
     /// <summary>
     /// Returns the job's parent, schedule and resume state, and the payload and options that the producer gave it, except for its

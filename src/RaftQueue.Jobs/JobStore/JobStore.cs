@@ -355,6 +355,8 @@ public sealed partial class JobStore : IDisposable
     /// </summary>
     public bool TryWriteOperation(in OperationId id, in MessagePackWriter writer) => _views.TryWriteOperation(id, writer);
 
+    public BulkReads Bulk => new(_state, _jobCommands);
+
     /// <inheritdoc cref="Mailboxes.TryWrite"/>
     public bool TryWriteMessages(in JobId id, MessagePosition from, PooledBuffer into) =>
         _state.Mailboxes.TryWrite(id, from, into);

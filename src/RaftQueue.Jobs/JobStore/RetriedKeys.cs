@@ -22,7 +22,7 @@ internal sealed class RetriedKeys(ShardState state, KeyLines lines, CurrentJobs 
         if (!_jobs.TryLoad(slot, job.Sequence, out job))
             return needsKey && holderSlot != 0 ? ResultCode.UniqueConflict : ResultCode.JobNotFound;
         successor = hasLine ? lines.SuccessorOf(job) : null;
-        if (successor is { } later && _jobs.Load(later.Slot).Has(JobFlags.Started))
+        if (HasStarted(successor))
             return ResultCode.UniqueConflict;
         if (needsKey && holderSlot != 0)
         {
@@ -42,6 +42,10 @@ internal sealed class RetriedKeys(ShardState state, KeyLines lines, CurrentJobs 
             lines.Join(slot, job);
         return ResultCode.Ok;
     }
+
+    public bool HasStartedSuccessor(in JobRecord job) => HasStarted(lines.SuccessorOf(job));
+
+    private bool HasStarted(JobId? job) => job is { } id && _jobs.Load(id.Slot).Has(JobFlags.Started);
 
     /// <summary>A holder that cannot start before the dead job has been dealt with must not prevent its retry.</summary>
     private bool IsHeldBehind(QueueState queue, in JobRecord holder, in JobRecord dead) =>

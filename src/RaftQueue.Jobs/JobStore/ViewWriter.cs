@@ -237,13 +237,9 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited, KeyLines
         _pages.BeginStep();
         if (id.Shard != _state.Shard || !_operations.TryFind(id, out OperationRecord operation))
             return false;
-        writer.WriteArrayHeader(OperationView.RequiredFields);
-        writer.WriteBool(
-            operation is { Phase: OperationPhase.Done, PendingMessages: 0 } && !_timers.HasMessage(operation.LastMessage)
-        );
-        writer.WriteInt64(operation.Matched);
-        writer.WriteInt64(operation.Changed);
-        writer.WriteInt64(operation.Skipped);
+        bool isDone =
+            operation is { Phase: OperationPhase.Done, PendingMessages: 0 } && !_timers.HasMessage(operation.LastMessage);
+        OperationView.Write(writer, isDone, operation, _operations.SkipCountsOf(operation));
         return true;
     }
 

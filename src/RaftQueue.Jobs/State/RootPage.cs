@@ -39,6 +39,7 @@ internal struct RootPage
     public const int MailboxesHeader = 2816;
     public const int KeyLinesHeader = 2880;
     public const int KeptJobsHeader = 2944;
+    public const int SkipCountsHeader = 3008;
 
     private const ulong Magic = 0x30_31_73_62_6f_4a_51_52; // "RQJobs10"
     private const int SettingsField = 256;

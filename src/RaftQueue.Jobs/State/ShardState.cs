@@ -199,9 +199,8 @@ internal sealed class ShardState
             return false;
         long searchedBefore = Text.SearchedBytes;
         bool matches = Jobs.MatchesDetails(filter, job) && Text.Matches(filter, job);
-        Entry.Work.AddCopied(
-            job.Rare.Length + (filter.Worker.IsEmpty ? 0 : job.Run.Length) + Text.SearchedBytes - searchedBefore
-        );
+        bool readsRun = !filter.Worker.IsEmpty || filter.TestsFailureTime;
+        Entry.Work.AddCopied(job.Rare.Length + (readsRun ? job.Run.Length : 0) + Text.SearchedBytes - searchedBefore);
         Entry.Work.AddSteps(Math.Max(0, filter.TagCount - 1));
         return matches;
     }

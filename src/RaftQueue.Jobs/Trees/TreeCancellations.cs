@@ -33,8 +33,8 @@ internal sealed class TreeCancellations(ShardState state, JobLifecycle lifecycle
             new JobSelection.Entry(job.Sequence, slot, IsSelected: false, IsEventSearch: true),
             _state.IsLarge
         );
-        if (TryCancel(operation.ReadScope(), slot, job) is { } isChanged)
-            operation.Count(isChanged);
+        if (TryCancel(operation.ReadScope(), slot, job, out SkipReason? skipped))
+            _operations.Count(operation, skipped);
     }
 
     /// <summary>Cancels the events of the next jobs, here and in the other shards. Returns the number of lookups.</summary>
@@ -52,9 +52,9 @@ internal sealed class TreeCancellations(ShardState state, JobLifecycle lifecycle
                 operation.Selection.Remove(next);
                 parents.Add(next.Sequence);
             }
-            else if (TryCancelEvent(scope, found) is { } isChanged)
+            else if (TryCancelEvent(scope, found, out SkipReason? skipped))
             {
-                operation.Count(isChanged);
+                _operations.Count(operation, skipped);
             }
         }
 
@@ -87,9 +87,10 @@ internal sealed class TreeCancellations(ShardState state, JobLifecycle lifecycle
             var parent = new JobId(command.Parents[^result.RemainingParents], command.Operation.Shard, 0);
             if (!TreeLinks.TryNextEvent(_state, parent, ref command.After, out JobId? found))
                 result.RemainingParents--;
-            bool? isChanged = TryCancelEvent(command.Filter, found);
-            result.Changed += isChanged == true ? 1 : 0;
-            result.Skipped += isChanged == false ? 1 : 0;
+            if (!TryCancelEvent(command.Filter, found, out SkipReason? skipped))
+                continue;
+            result.Changed += skipped is null ? 1 : 0;
+            result.Skipped += skipped is null ? 0 : 1;
         }
 
         result.After = command.After;
@@ -119,29 +120,37 @@ internal sealed class TreeCancellations(ShardState state, JobLifecycle lifecycle
         _state.Send(to, CommandType.CancelEvents, content.WrittenSpan);
     }
 
-    private bool? TryCancelEvent(scoped in JobFilter scope, JobId? found) =>
-        found is { } id && current.TryTouch(id.Slot, id.Sequence, out JobRecord job, out _)
-            ? TryCancel(scope, id.Slot, job)
-            : null;
-
-    /// <summary>Returns whether a job was cancelled rather than skipped, or null if the operation does not match it.</summary>
-    private bool? TryCancel(scoped in JobFilter scope, long slot, JobRecord job)
+    private bool TryCancelEvent(scoped in JobFilter scope, JobId? found, out SkipReason? skipped)
     {
+        skipped = null;
+        return found is { } id
+            && current.TryTouch(id.Slot, id.Sequence, out JobRecord job, out _)
+            && TryCancel(scope, id.Slot, job, out skipped);
+    }
+
+    /// <summary>Returns whether the operation matches a job, which it has then cancelled or skipped.</summary>
+    private bool TryCancel(scoped in JobFilter scope, long slot, JobRecord job, out SkipReason? skipped)
+    {
+        skipped = null;
         QueueState queue = _queues.At(job.Queue);
         bool isInQueue = scope.Queue.IsEmpty || scope.Queue.SequenceEqual(queue.Name);
-        // A redrive of a dead job would restart the tree.
-        bool isRedrivable = job is { State: JobState.Dead, IsMoveInFlight: false };
-        if (!(job.IsCancellable || isRedrivable) || !isInQueue || !scope.Matches(job))
-            return null;
+        // Dead jobs are cancelled too, because a redrive would restart the tree.
+        if (!isInQueue || !BulkAction.Cancel.Selection(scope, isTree: true).Matches(job))
+            return false;
         // This check precedes the others, because the counts must not reveal the content of a job that the caller may not read.
         if (!scope.AllowedQueues.IsEmpty && !QueuePatterns.Match(scope.AllowedQueues, queue.Name))
-            return false;
+        {
+            skipped = SkipReason.Forbidden;
+            return true;
+        }
+
         if (scope.NeedsContent && !_state.MatchesDetails(scope, job))
-            return null;
-        if (isRedrivable)
+            return false;
+        if (job.IsRedrivable)
             lifecycle.CancelDead(queue, slot, ref job);
-        bool isChanged = isRedrivable || lifecycle.TryCancel(queue, slot, ref job);
+        else
+            skipped = current.Cancel(queue, slot, ref job);
         lifecycle.TrimAfterFinish();
-        return isChanged;
+        return true;
     }
 }

@@ -112,6 +112,12 @@ public readonly record struct VersionGates(byte ClusterVersion)
     /// <summary>Whether a dependency on a job that has succeeded refers to its result instead of copying it.</summary>
     public bool SharesStoredResults => ClusterVersion >= SafeDefaultsVersion;
 
+    /// <summary>Whether a bulk change can select jobs by their schedule and by the time of their last failure.</summary>
+    public bool FiltersByScheduleAndFailure => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether an operation counts its skipped jobs by reason.</summary>
+    public bool CountsSkipReasons => ClusterVersion >= SafeDefaultsVersion;
+
     /// <summary>Whether an entry has set the version.</summary>
     public bool HasVersion => ClusterVersion != ClusterVersions.None;
 

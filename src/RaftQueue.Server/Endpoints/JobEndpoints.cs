@@ -20,15 +20,6 @@ namespace RaftQueue.Server.Endpoints;
 /// </summary>
 internal static class JobEndpoints
 {
-    private const string NotRetriable =
-        "The job cannot be retried: it is not finished, it has moved to another queue (see movedTo), "
-        + "or one of its dependencies was deleted or expired before it succeeded (see dependencies). "
-        + "To end a backoff, change the job's delay to 0, or use a bulk retry ('raftqueue jobs retry QUEUE --retrying').";
-
-    private const string KeyInUse =
-        "Another job holds this job's unique key, or is a later version of it and has started. "
-        + "The filter uniqueKey finds that job.";
-
     // The service decides whether the role suffices for the particular job.
     private static readonly AccessPolicy ReadJob = new(Roles.Read | Roles.Enqueue);
     private static readonly AccessPolicy ListJobs = new(Roles.Read | Roles.Complete);
@@ -41,6 +32,7 @@ internal static class JobEndpoints
             server.Handle(AccessPolicy.Enqueue, WorkLane.NewWork, EnqueueEndpoint.EnqueueAsync)
         );
         routes.MapGetAndHead("/v1/jobs", server.Handle(ListJobs, WorkLane.NewWork, JobListing.ListAsync));
+        routes.MapGetAndHead("/v1/jobs/count", server.Handle(ListJobs, WorkLane.NewWork, JobCountEndpoint.GetAsync));
         routes.MapGetAndHead("/v1/jobs/{id}/logs", server.Handle(ReadJob, WorkLane.NewWork, JobLogEndpoint.GetAsync));
         routes.MapGetAndHead("/v1/jobs/{id}/flow", server.Handle(AccessPolicy.Read, WorkLane.NewWork, FlowEndpoint.GetAsync));
         routes.MapGetAndHead("/v1/jobs/{id}", server.Handle(ReadJob, WorkLane.NewWork, GetAsync));
@@ -165,17 +157,16 @@ internal static class JobEndpoints
         (bool force, MessageChoice messages) = (request?.Force ?? false, request?.Messages ?? MessageChoice.None);
         if (await RequireVersionAsync(context, messages) is { } tooOld)
             return tooOld;
-        return await context.RespondAsync(
+        ResultCode code = ResultCode.Ok;
+        Problem? rejection = await context.RespondAsync(
             context.Services.Jobs.RetryAsync(context.Caller, id, version, key, force, request?.ResumeState, messages),
             WriteJobAsync,
-            static code =>
-                code switch
-                {
-                    ResultCode.WrongState => new Problem(ProblemCode.WrongState, NotRetriable),
-                    ResultCode.UniqueConflict => new Problem(ProblemCode.UniqueConflict, KeyInUse),
-                    _ => null,
-                }
+            rejected => Outcomes.Rejected(code = rejected)
         );
+        if (code is not (ResultCode.WrongState or ResultCode.UniqueConflict))
+            return rejection;
+        RetryObstacle? obstacle = await context.Services.Jobs.FindRetryObstacleAsync(id, code, force);
+        return RetryRejections.Explain(context.Caller, code, obstacle);
     }
 
     private static async Task<Problem?> ChangeAsync(RequestContext context)

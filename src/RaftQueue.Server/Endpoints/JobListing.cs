@@ -55,7 +55,7 @@ internal static class JobListing
         foreach (string name in names)
         {
             IEnumerable<string> values =
-                name is "state" or "tag" ? query.Values(name)
+                JobFilterReader.IsRepeatable(name) ? query.Values(name)
                 : query.Text(name) is { } one ? [one]
                 : [];
             foreach (string text in values)
@@ -71,7 +71,7 @@ internal static class JobListing
             ? await ClusterVersionCheck.RequireAsync(context, version, $"The filter \"{name}\"")
             : null;
 
-    private static byte[] ReadHeldLimit(QueryParameters query)
+    public static byte[] ReadHeldLimit(QueryParameters query)
     {
         if (query.Text("holdsLimit") is not { } text)
             return [];

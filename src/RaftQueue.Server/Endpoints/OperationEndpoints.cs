@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -5,6 +6,7 @@ using Microsoft.AspNetCore.Routing;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
 using RaftQueue.Runtime;
+using RaftQueue.Server.Administration;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
@@ -60,11 +62,31 @@ internal static class OperationEndpoints
         var request = new BulkRequest(context.Server.Limits, context.Scratch, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
-        if (await JobListing.RequireVersionAsync(context, request.Filter) is { } tooOld)
+        if (await AdaptToVersionAsync(context, request) is { } tooOld)
             return tooOld;
         if (request.Change!.Tree?.Shard.Value >= context.Server.Shards)
             return Outcomes.Rejected(ResultCode.JobNotFound);
         return await RespondAsync(context, context.Services.Operations.ChangeAsync(context.Caller, request.Change));
+    }
+
+    /// <summary>
+    /// Rejects a criterion that the cluster version lacks. <c>countedAt</c> is accepted at every version, so that a confirmed
+    /// change works there. An older cluster cannot test failure times, and only excludes the jobs that were created later.
+    /// </summary>
+    private static async Task<Problem?> AdaptToVersionAsync(RequestContext context, BulkRequest request)
+    {
+        if (
+            request.Filter.GatedBulkCriterion is var (name, version)
+            && await ClusterVersionCheck.RequireAsync(context, version, $"The filter \"{name}\"") is { } tooOld
+        )
+            return tooOld;
+        if (!request.HasCountedAt)
+            return null;
+        Problem? problem = await ClusterVersionCheck.RequireAsync(context, VersionGates.SafeDefaultsVersion, "countedAt");
+        if (problem?.Code != ProblemCode.UpgradeRequired)
+            return problem;
+        request.EncodeFor(VersionGates.SafeDefaultsVersion - 1);
+        return null;
     }
 
     private static async Task<Problem?> RespondAsync(RequestContext context, Task<ShardOutcomes> sent)
@@ -101,9 +123,13 @@ internal static class OperationEndpoints
                 ["matched"] = operation.Matched,
                 ["changed"] = operation.Changed,
                 ["skipped"] = operation.Skipped,
+                ["skippedBy"] = operation.SkippedBy is { } reasons ? new JsonObject(reasons.Select(MemberOf)) : null,
             }
         );
     }
+
+    private static KeyValuePair<string, JsonNode?> MemberOf((SkipReason Reason, long Jobs) skipped) =>
+        new(JsonNamingPolicy.CamelCase.ConvertName(skipped.Reason.ToString()), skipped.Jobs);
 
     private static Problem NotFound =>
         new(

@@ -14,6 +14,16 @@ namespace RaftQueue.Jobs.Tests.Formats;
 /// <param name="Lists">The paths of the lists in the command (see <see cref="Variants"/>).</param>
 internal sealed record CommandSample(byte[] Body, params string[] Lists)
 {
+    private static readonly ModelFilter FilterOfVersion5 = new()
+    {
+        HoldsGroup = true,
+        HasUnreadMessages = true,
+        Schedule = "s",
+        FailedAfter = 1,
+        FailedBefore = 2,
+        NotFailedSince = 3,
+    };
+
     private static readonly (int, int) s_key = (1, 1);
     private static readonly string[] s_rows = ["/3/0"];
     private static readonly ModelFollowUp[] s_followUps = [new(Other, Rich), new(Other, new PlainJob { Priority = 3 })];
@@ -106,7 +116,7 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
         {
             CommandType.Enqueue => [Rows(Bodies.Enqueue(Work, single: false, [new()], requiresQueue: true), "/3")],
             CommandType.Ack => [Rows(ItemBodies.Of(type, [new(state.Tokens[0]) { UnlessCancelled = true }]), "/1")],
-            CommandType.Bulk => [new(Bodies.Bulk(BulkAction.Delete, new() { HoldsGroup = true, HasUnreadMessages = true }))],
+            CommandType.Bulk => [new(Bodies.Bulk(BulkAction.Delete, FilterOfVersion5))],
             CommandType.Settings => [new(Bodies.Settings(Settings with { IsDefaultKeepDeadSet = true }))],
             CommandType.Pause => [new(Bodies.Operation(Stuck)) { ResultLists = ["/3/1/9"] }],
             CommandType.DeadLetter =>

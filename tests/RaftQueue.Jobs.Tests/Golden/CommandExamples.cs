@@ -86,6 +86,21 @@ internal static class CommandExamples
             (CommandType.Ack, [ItemBodies.Of(CommandType.Ack, [new(Tokens[0]) { UnlessCancelled = true }])]),
             (CommandType.Bulk, [Bodies.Bulk(BulkAction.Cancel, new() { HoldsGroup = true })]),
             (CommandType.Bulk, [Bodies.Bulk(BulkAction.Delete, new() { HasUnreadMessages = true })]),
+            (
+                CommandType.Bulk,
+                [
+                    Bodies.Bulk(
+                        BulkAction.Retry,
+                        new()
+                        {
+                            Schedule = "s",
+                            FailedAfter = 1,
+                            FailedBefore = 2,
+                        }
+                    ),
+                ]
+            ),
+            (CommandType.Bulk, [Bodies.Bulk(BulkAction.Cancel, new() { NotFailedSince = 3 })]),
             (CommandType.PutQueue, [Bodies.PutQueue("q", false, new SettingsPatch { Limits = [("onDead", "hold")] }.Write)]),
             (CommandType.Settings, [Bodies.Settings(new ReplicatedSettings { Shards = 2, IsDefaultKeepDeadSet = true })]),
         ];

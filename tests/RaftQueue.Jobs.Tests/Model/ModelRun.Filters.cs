@@ -11,7 +11,7 @@ public sealed partial class ModelRun
 {
     private ModelFilter Filter(Choices choices)
     {
-        ModelFilter filter = BasicFilter(choices);
+        ModelFilter filter = HasSafeDefaults ? WithScheduleAndFailure(BasicFilter(choices), choices) : BasicFilter(choices);
         return filter with
         {
             PayloadContains = choices.OneIn(5) ? choices.Of("1", "2", "\"K\": ", "z\":") : null,
@@ -22,6 +22,15 @@ public sealed partial class ModelRun
             Ids = choices.OneIn(8) ? [AnyJob(choices), AnyJob(choices), AnyJob(choices) with { Shard = new ShardId(1) }] : [],
         };
     }
+
+    private ModelFilter WithScheduleAndFailure(ModelFilter filter, Choices choices) =>
+        filter with
+        {
+            Schedule = choices.OneIn(16) ? "s" : null,
+            FailedAfter = choices.OneIn(12) ? _now - choices.Of(0, 300, 2000, 20_000) : null,
+            FailedBefore = choices.OneIn(12) ? _now - choices.Of(0, 300, 2000) : null,
+            NotFailedSince = choices.OneIn(6) ? _now - choices.Of(0, 300, 2000) : null,
+        };
 
     private ModelFilter BasicFilter(Choices choices) =>
         new()

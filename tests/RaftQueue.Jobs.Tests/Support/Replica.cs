@@ -152,7 +152,7 @@ public sealed class Replica : IDisposable
             return null;
         var reader = new MessagePackReader(buffer.WrittenSpan);
         Assert.True(OperationView.TryRead(ref reader, out OperationView view));
-        return ResultText.Operation(view.Done, view.Matched, view.Changed, view.Skipped);
+        return ResultText.Operation(view);
     }
 
     public void Dispose()

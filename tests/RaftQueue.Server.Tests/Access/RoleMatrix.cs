@@ -35,6 +35,7 @@ internal static class RoleMatrix
         new("DELETE /v1/session", Any),
         new("POST /v1/queues/{queue}/jobs", Enqueue, "{}", "$queue"),
         new("GET /v1/jobs", "read complete") { Query = "?queue=$queue&uniqueKey=k" },
+        new("GET /v1/jobs/count", "read complete") { Query = "?queue=$queue&uniqueKey=k" },
         // The read role also needs the payloads permission.
         new("GET /v1/jobs/{id}/logs", Enqueue, null, "$job") { AuditedRole = Read },
         new("GET /v1/jobs/{id}", "read enqueue", null, "$job"),

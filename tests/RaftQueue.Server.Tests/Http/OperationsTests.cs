@@ -46,7 +46,7 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
         await KillAsync("redriven");
         await EnqueueAsync("redriven", """{"jobs":[{"unique":{"key":"k"}}]}""");
         Reply done = await WaitUntilDoneAsync(await SendAsync("/v1/queues/redriven/redrive"));
-        Assert.Equal("""{"state":"done","matched":2,"changed":1,"skipped":1}""", done.Text);
+        Assert.Equal("""{"state":"done","matched":2,"changed":1,"skipped":1,"skippedBy":{"uniqueConflict":1}}""", done.Text);
         Assert.Equal("dead", (await node.Http.GetReplyAsync($"/v1/jobs/{ids[0]}")).Json["state"]!.GetValue<string>());
         JsonObject job = (await node.Http.GetReplyAsync($"/v1/jobs/{ids[1]}")).Json.AsObject();
         Assert.Equal(("ready", 0), (job["state"]!.GetValue<string>(), job["attempt"]!.GetValue<int>()));
@@ -110,7 +110,9 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Matches("^0:[0-9]+$", accepted.Header("RaftQueue-Index")!);
         Assert.Equal("""{"state":"done","matched":2,"changed":2,"skipped":0}""", (await WaitUntilDoneAsync(accepted)).Text);
         Assert.Equal(["leased", "cancelled", "ready", "cancelled"], await StatesAsync(ids));
-        await WaitUntilDoneAsync(await BulkAsync("""{"filter":{"queue":"bulk","type":"t"},"action":"retry"}"""));
+        await WaitUntilDoneAsync(
+            await BulkAsync("""{"filter":{"queue":"bulk","type":"t","state":"cancelled"},"action":"retry"}""")
+        );
         await WaitUntilDoneAsync(await BulkAsync("""{"filter":{"queue":"bulk"},"action":"delete"}"""));
         Assert.Equal(["leased", "gone", "ready", "ready"], await StatesAsync(ids));
         await WaitUntilDoneAsync(await BulkAsync("""{"filter":{"queue":"bulk"},"action":"cancel"}"""));

@@ -119,6 +119,28 @@ public sealed class TextSearchTests(TwoShardNode node) : IClassFixture<TwoShardN
         needles.Reverse();
         Assert.Equal(needles, await ListAsync(Newest, cursor: cursor));
         Assert.Equal(needles, await ListAsync(Newest, cursor: cursor));
+        await AssertCountAsync("payloadContains=needle", needles.Count, lateQueue: large);
+        await AssertCountAsync($"payloadContains=xxy&queue={large}", 0, lateQueue: large);
+        await AssertCountAsync($"payloadContains=xx&queue={large}", 140, lateQueue: large);
+    }
+
+    /// <summary>
+    /// Requests each page twice, which shows that a cursor needs no state in the node. Jobs that arrive meanwhile do not count.
+    /// </summary>
+    private async Task AssertCountAsync(string query, int expected, string lateQueue)
+    {
+        var pages = new List<JsonNode> { (await node.Http.GetReplyAsync($"/v1/jobs/count?{query}")).Json };
+        await node.EnqueueAsync(lateQueue, """{"payload":"needle"}""");
+        while (pages[^1]["next"] is { } cursor)
+        {
+            Assert.InRange((int)pages[^1]["searchedPercent"]!, 0, 100);
+            await node.Http.GetReplyAsync($"/v1/jobs/count?{query}&cursor={cursor}");
+            pages.Add((await node.Http.GetReplyAsync($"/v1/jobs/count?{query}&cursor={cursor}")).Json);
+        }
+
+        Assert.True(pages.Count > 1, "the count fits in one page");
+        Assert.Equal(expected, pages.Sum(page => (int)page["count"]!));
+        Assert.Single(pages.DistinctBy(page => (string?)page["countedAt"]));
     }
 
     private async Task<List<string>> ListAsync(string query, List<int>? percents = null, string? cursor = null)

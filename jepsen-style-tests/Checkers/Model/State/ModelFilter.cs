@@ -43,10 +43,19 @@ public sealed partial record ModelFilter
 
     public bool HasUnreadMessages { get; init; }
 
+    public string? Schedule { get; init; }
+
+    public long? FailedAfter { get; init; }
+
+    public long? FailedBefore { get; init; }
+
+    /// <summary>A job must not be dead or retrying because of a failure at or after this time.</summary>
+    public long? NotFailedSince { get; init; }
+
     /// <summary>The job must be one of these. Their slots are ignored.</summary>
     public JobId[] Ids { get; init; } = [];
 
-    /// <summary>Whether the filter tests the type, key, tags, worker, group, parent, text or id.</summary>
+    /// <summary>Whether the filter tests the type, key, tags, worker, group, parent, schedule, failure, text or id.</summary>
     [JsonIgnore]
     public bool TestsDetails =>
         Type is not null
@@ -57,13 +66,27 @@ public sealed partial record ModelFilter
         || Parent is not null
         || PayloadContains is not null
         || ErrorContains is not null
-        || Ids.Length > 0;
+        || Ids.Length > 0
+        || Schedule is not null
+        || (FailedAfter ?? FailedBefore ?? NotFailedSince) is not null;
+
+    /// <summary>Returns the filter without the criteria that a cluster version does not know.</summary>
+    public ModelFilter KnownTo(VersionGates gates) =>
+        this with
+        {
+            HoldsGroup = HoldsGroup && gates.HoldsGroupsAtDeadJobs,
+            HasUnreadMessages = HasUnreadMessages && gates.KeepsUnreadMessages,
+            Schedule = gates.FiltersByScheduleAndFailure ? Schedule : null,
+            FailedAfter = gates.FiltersByScheduleAndFailure ? FailedAfter : null,
+            FailedBefore = gates.FiltersByScheduleAndFailure ? FailedBefore : null,
+            NotFailedSince = gates.FiltersByScheduleAndFailure ? NotFailedSince : null,
+        };
 
     public bool MatchesSummary(ModelJob job) => MatchesSummary(job, job.State);
 
     /// <summary>
-    /// Returns whether the job would satisfy the filter's conditions on queue, state, creation time and retrying if it were in
-    /// the given state.
+    /// Returns whether the job would satisfy the filter's conditions on queue, state, times and retrying if it were in the given
+    /// state.
     /// </summary>
     public bool MatchesSummary(ModelJob job, JobState state) =>
         (Queue is null || Queue == job.Queue.Name)
@@ -72,11 +95,15 @@ public sealed partial record ModelFilter
         && (!HasUnreadMessages || (state == JobState.Succeeded && job.UnreadMessages > 0))
         && (CreatedAfter is null || job.CreatedAt > CreatedAfter)
         && (CreatedBefore is null || job.CreatedAt < CreatedBefore)
-        && (Retrying is null || Retrying == (state == JobState.Scheduled && job.Retrying));
+        && (Retrying is null || Retrying == (state == JobState.Scheduled && job.Retrying))
+        && (FailedAfter is null || FailedAt(job, state) > FailedAfter)
+        && (FailedBefore is null || FailedAt(job, state) < FailedBefore)
+        && !(FailedAt(job, state) >= NotFailedSince);
 
     public bool MatchesDetails(ModelJob job) =>
         (Type is null || Type == job.Spec.Type)
         && (Key is null || Key == job.Key)
+        && (Schedule is null || Schedule == job.Schedule)
         && (Group is null || Group == job.AnyGroup)
         && (Parent is null || Parent.Value.Key() == job.Spec.Parent)
         && (Worker is null || Worker == job.Attempts.LastOrDefault()?.Worker)
@@ -103,6 +130,10 @@ public sealed partial record ModelFilter
             HasUnreadMessages = filter.HasUnreadMessages,
             Group = ViewText.Text(filter.Group),
             Parent = filter.Parent,
+            Schedule = ViewText.Text(filter.Schedule),
+            FailedAfter = filter.FailedAfterMs,
+            FailedBefore = filter.FailedBeforeMs,
+            NotFailedSince = filter.NotFailedSinceMs,
             PayloadContains = ViewText.Text(filter.PayloadContains),
             ErrorContains = ViewText.Text(filter.ErrorContains),
             Ids =
@@ -131,6 +162,10 @@ public sealed partial record ModelFilter
             HasUnreadMessages = HasUnreadMessages,
             Group = Utf8(Group),
             Parent = Parent,
+            Schedule = Utf8(Schedule),
+            FailedAfterMs = FailedAfter,
+            FailedBeforeMs = FailedBefore,
+            NotFailedSinceMs = NotFailedSince,
             PayloadContains = Utf8(PayloadContains),
             ErrorContains = Utf8(ErrorContains),
             Ids = JobFilter.EncodeIds(Ids),
@@ -140,7 +175,18 @@ public sealed partial record ModelFilter
         $"{Queue ?? "all queues"} [{string.Join(',', States)}] type {Type} key {Key} worker {Worker} tags "
         + $"[{string.Join(',', Tags)}] created {CreatedAfter} to {CreatedBefore} retrying {Retrying} group {Group} "
         + $"parent {Parent} holds group {HoldsGroup} unread {HasUnreadMessages} "
+        + $"schedule {Schedule} failed {FailedAfter} to {FailedBefore} not since {NotFailedSince} "
         + $"payload {PayloadContains} error {ErrorContains} ids [{string.Join(',', Ids.Select(id => id.Sequence))}]";
+
+    private static long? FailedAt(ModelJob job, JobState state) =>
+        state switch
+        {
+            JobState.Dead => job.FinishedAt,
+            JobState.Scheduled when job.Retrying => job
+                .Attempts.FindLast(attempt => attempt.Outcome is AttemptOutcome.Failed or AttemptOutcome.Expired)
+                ?.EndedAt,
+            _ => null,
+        };
 
     private static bool Contains(string? content, string text) =>
         content is not null && Lower(content).Contains(Lower(text), StringComparison.Ordinal);

@@ -72,10 +72,22 @@ public sealed class ModelOperation
 
     public long Skipped { get; set; }
 
+    /// <summary>The jobs that were skipped while the cluster version recorded reasons.</summary>
+    public Dictionary<SkipReason, long> SkippedBy { get; } = [];
+
     /// <summary>The sequence numbers of the selected jobs that have not been processed yet.</summary>
     internal HashSet<ulong> Pending { get; } = [];
 
     internal bool IsPurge => Type is CommandType.Purge or CommandType.DeleteQueue;
+
+    /// <summary>Returns why the operation leaves a job alone whatever its filter says, or null.</summary>
+    internal SkipReason? ProtectionOf(ModelJob job) =>
+        Action != BulkAction.Delete && job is { State: JobState.Dead or JobState.Cancelled, Reason: JobReason.External }
+            ? SkipReason.External
+        : Action != BulkAction.Retry ? null
+        : job.DependsOnRejection ? SkipReason.DependencyRejected
+        : job.IsOutdated ? SkipReason.Superseded
+        : null;
 
     /// <summary>Returns whether the bulk operation would select the job if the job were in the given state.</summary>
     internal bool Matches(ModelJob job, JobState state) =>
@@ -106,5 +118,10 @@ public sealed class ModelOperation
         };
 
     public override string ToString() =>
-        ResultText.Operation(DoneAt is not null && LastMessage is not { IsDelivered: false }, Matched, Changed, Skipped);
+        ResultText.Operation(
+            new OperationView(DoneAt is not null && LastMessage is not { IsDelivered: false }, Matched, Changed, Skipped)
+            {
+                SkippedBy = [.. SkippedBy.OrderBy(one => one.Key).Select(one => (one.Key, one.Value))],
+            }
+        );
 }

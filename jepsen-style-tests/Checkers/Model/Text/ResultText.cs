@@ -98,8 +98,9 @@ public static class ResultText
     public static string Accepted(ulong operation) => $"operation {operation}";
 
     /// <summary>Formats the progress of a purge, redrive or bulk change.</summary>
-    public static string Operation(bool done, long matched, long changed, long skipped) =>
-        $"{(done ? "done" : "running")} {matched}/{changed}/{skipped}";
+    public static string Operation(OperationView view) =>
+        $"{(view.Done ? "done" : "running")} {view.Matched}/{view.Changed}/{view.Skipped}"
+        + string.Concat((view.SkippedBy ?? []).Select(one => $" {one.Reason}={one.Jobs}"));
 
     /// <summary>
     /// Returns the operation id from the result of an accepted purge, redrive or bulk change, or null for any other result.

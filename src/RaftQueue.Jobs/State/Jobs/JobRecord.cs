@@ -179,6 +179,11 @@ internal struct JobRecord
     /// <summary>Whether the job is unfinished, holds its group, or was cancelled only because of a dependency.</summary>
     public readonly bool IsCancellable => !State.IsFinished() || HoldsGroup || (State == JobState.Cancelled && EndedByDependency);
 
+    /// <summary>Whether the job is dead, and not on its way to a dead letter queue.</summary>
+    public readonly bool IsRedrivable => State == JobState.Dead && !IsMoveInFlight;
+
+    public readonly bool IsDeadOrRetrying => State == JobState.Dead || Has(JobFlags.Retrying);
+
     public LeaseEnd LastEnd
     {
         readonly get => (LeaseEnd)(_lastLease & ~ReplayedBit);

@@ -77,14 +77,14 @@ internal sealed class JobTable : IDisposable
     /// </summary>
     public bool MatchesDetails(scoped in JobFilter filter, in JobRecord job)
     {
-        // The worker is checked first, because that needs no further read for a job that was never leased.
-        if (!filter.Worker.IsEmpty)
-        {
+        // The run data is checked first, because that needs no further read for a job that was never leased.
+        bool testsFailure = filter.TestsFailureTime && job.IsDeadOrRetrying;
+        if (testsFailure || !filter.Worker.IsEmpty)
             _filteredRun.Load(job.Run);
-            if (!_filteredRun.LastWorker.SequenceEqual(filter.Worker))
-                return false;
-        }
-
+        if (!filter.Worker.IsEmpty && !_filteredRun.LastWorker.SequenceEqual(filter.Worker))
+            return false;
+        if (!filter.MatchesFailure(testsFailure ? _filteredRun.FailedAt(job) : null))
+            return false;
         return filter.Matches(ReadRare(job, _filteredRare));
     }
 

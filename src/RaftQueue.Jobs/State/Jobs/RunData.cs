@@ -129,6 +129,20 @@ internal sealed class RunData(BlobStore blobs)
         return CountedAttempts(job) - (hasFailed ? 0U : 1U);
     }
 
+    /// <summary>Returns when a dead or retrying job last failed. A dead job failed when it died, even without an attempt.</summary>
+    public long? FailedAt(in JobRecord job)
+    {
+        if (job.State == JobState.Dead)
+            return FinishedAt;
+        for (int i = AttemptCount - 1; i >= 0; i--)
+        {
+            if (_attempts[i].Outcome is AttemptOutcome.Failed or AttemptOutcome.Expired)
+                return _attempts[i].EndedAt;
+        }
+
+        return null;
+    }
+
     /// <summary>Must be called whenever <see cref="JobRecord.Attempt"/> returns to 0.</summary>
     public void ClearFailureResets() => (ForgivenAttempts, FailureResets) = (0, 0);
 

@@ -1,20 +1,21 @@
 using System.Text;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>The body of a bulk operation: a job filter and an action.</summary>
 public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, IdempotencyKey? key) : BodyRequest
 {
-    private static readonly Fields Names = new("filter", "action", "all", "to");
-    private static readonly Fields FilterNames = new([.. JobFilterReader.Names, "id"]);
-    private static readonly Fields Actions = new("cancel", "retry", "delete", "move");
+    private static readonly Fields Names = new("filter", "action", "all", "to", "countedAt");
+    private static readonly Fields FilterNames = new([.. JobFilterReader.Names]);
 
     private readonly RequestErrors _errors = scratch.Errors;
     private readonly JobFilterReader _filter = new(limits, scratch);
     private BulkAction? _action;
     private byte[] _to = [];
+    private long? _countedAtMs;
     private bool _all;
     private bool _searchesPayloads;
 
@@ -22,6 +23,8 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
     public BulkChange? Change { get; private set; }
 
     public JobFilterReader Filter => _filter;
+
+    public bool HasCountedAt => _countedAtMs is not null;
 
     /// <summary>The text or key to search for is part of a payload, which not every reader of the audit log may see.</summary>
     public override bool IsShownInAudit => !_searchesPayloads;
@@ -52,57 +55,25 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
 
         JobFilter filter = _filter.ToFilter();
         _searchesPayloads = filter.SearchesPayloads;
-        if (action == BulkAction.Retry && filter.Retrying == true)
-            action = BulkAction.RetryNow;
         if (_filter.Tree is not null && action != BulkAction.Cancel)
-            _errors.AddAt("/filter/tree", "Is only allowed with \"action\": \"cancel\".");
+            _errors.AddAt("/filter/tree", BulkScopes.TreeNeedsCancel);
         if (filter.IsEmpty && _filter.Tree is null && !_all)
             _errors.Add("filter", "Must have at least one criterion. To select all jobs in all queues, set \"all\": true.");
-        if (CheckStates(action, filter) is { } contradiction)
+        _action = _filter.Resolve(action, out string? contradiction);
+        if (contradiction is not null)
             _errors.Add("filter", contradiction);
+        EncodeFor(ClusterVersions.Newest);
+    }
+
+    /// <summary>Writes <see cref="Change"/> with only those fields that a cluster version knows.</summary>
+    public void EncodeFor(byte clusterVersion)
+    {
+        JobFilter filter = _countedAtMs is { } time ? _filter.ToFilter().AsOf(time) : _filter.ToFilter();
+        filter = filter.KnownTo(new VersionGates(clusterVersion));
         Change = _filter.Tree is { } root
             ? new BulkChange(scratch.Command, key, root, filter)
-            : new BulkChange(scratch.Command, key, action, filter, _to);
+            : new BulkChange(scratch.Command, key, _action!.Value, filter, _to);
     }
-
-    /// <summary>Returns an error message if no job is in a state that both the filter and the action allow.</summary>
-    private static string? CheckStates(BulkAction action, JobFilter filter)
-    {
-        (bool IsSet, JobState State, string Rule)[] implied =
-        [
-            (filter.Retrying == true, JobState.Scheduled, "a retrying job is always scheduled"),
-            (filter.HoldsGroup, JobState.Dead, "holdsGroup selects only dead jobs"),
-            (filter.HasUnreadMessages, JobState.Succeeded, "unreadMessages selects only succeeded jobs"),
-        ];
-        foreach ((_, JobState state, string rule) in implied.Where(static one => one.IsSet))
-        {
-            if (!filter.AllowsState(state))
-                return $"Can never match, because {rule}. Omit the criterion that needs another state.";
-            filter.States = 1 << (int)state;
-        }
-
-        for (int i = 0; i < JobStates.Count; i++)
-        {
-            var state = (JobState)i;
-            if (filter.AllowsState(state) && (action.AppliesTo(state) || (action == BulkAction.Cancel && filter.HoldsGroup)))
-                return null;
-        }
-
-        return $"Can never match. {ScopeOf(action)}";
-    }
-
-    private static string ScopeOf(BulkAction action) =>
-        action switch
-        {
-            BulkAction.Delete => "Only finished jobs can be deleted. Cancel the jobs first ('raftqueue jobs cancel'), "
-                + "or delete all of a queue's jobs that are not running ('raftqueue queues purge').",
-            BulkAction.Cancel => "Succeeded and dead jobs cannot be cancelled. Delete them instead ('raftqueue jobs delete'). "
-                + "To cancel the dead jobs that hold their groups, use the filter \"holdsGroup\".",
-            BulkAction.Retry =>
-                "A bulk retry applies to dead and cancelled jobs or, with the filter \"retrying\", to jobs in their "
-                    + "backoff ('raftqueue jobs retry --retrying'). Retry a succeeded job by its id ('raftqueue job retry').",
-            _ => "Only waiting and dead jobs can be moved. Retry cancelled jobs first ('raftqueue jobs retry').",
-        };
 
     private void ReadField(scoped ref ValueReader reader, string name)
     {
@@ -117,6 +88,13 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
             case "all":
                 _all = FieldReading.Bool(ref reader, _errors, name) ?? false;
                 break;
+            // A caller whose variable was null meant to limit the change, which must not proceed without that limit.
+            case "countedAt" when reader.TryTakeNull():
+                _errors.Add(name, "Must not be null. To include the jobs that were created or failed later, omit it.");
+                break;
+            case "countedAt":
+                _countedAtMs = FieldReading.Time(ref reader, _errors, name);
+                break;
             default:
                 ReadTarget(ref reader, name);
                 break;
@@ -125,8 +103,8 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
 
     private void ReadAction(scoped ref ValueReader reader, string name)
     {
-        if (FieldReading.Choice(ref reader, _errors, name, Actions) is { } choice)
-            _action = (BulkAction)((int)BulkAction.Cancel + choice);
+        if (FieldReading.Choice(ref reader, _errors, name, BulkScopes.Actions) is { } choice)
+            _action = BulkScopes.ActionAt(choice);
     }
 
     private void ReadTarget(scoped ref ValueReader reader, string name)
@@ -151,7 +129,7 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
                 _filter.Retrying = FieldReading.Bool(ref reader, _errors, name);
             else if (name is "holdsGroup" or "unreadMessages")
                 ReadFlag(ref reader, name);
-            else if (name is "state" or "tag" or "id" && reader.Kind == ValueKind.Array)
+            else if (JobFilterReader.IsRepeatable(name) && reader.Kind == ValueKind.Array)
                 ReadCriterionList(ref reader, name);
             else
                 ReadCriterion(ref reader, name, name);

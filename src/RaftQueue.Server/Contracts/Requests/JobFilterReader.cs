@@ -26,6 +26,10 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
         "errorContains",
         "parent",
         "tree",
+        "id",
+        "schedule",
+        "failedAfter",
+        "failedBefore",
     ];
 
     private static readonly Fields States = new([
@@ -41,9 +45,12 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
     private byte[] _worker = [];
     private byte[] _payloadText = [];
     private byte[] _errorText = [];
+    private byte[] _schedule = [];
     private JobId? _parent;
     private long? _createdAfterMs;
     private long? _createdBeforeMs;
+    private long? _failedAfterMs;
+    private long? _failedBeforeMs;
     private bool _holdsGroup;
     private bool _hasUnreadMessages;
 
@@ -65,6 +72,15 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
         : _hasUnreadMessages ? ("unreadMessages", VersionGates.SafeDefaultsVersion)
         : Tree is not null ? ("tree", VersionGates.TreesVersion)
         : null;
+
+    /// <summary>Like <see cref="GatedCriterion"/>, for a filter that is stored in the log.</summary>
+    public (string Name, byte Version)? GatedBulkCriterion =>
+        _schedule.Length > 0 ? ("schedule", VersionGates.SafeDefaultsVersion)
+        : _failedAfterMs is not null ? ("failedAfter", VersionGates.SafeDefaultsVersion)
+        : _failedBeforeMs is not null ? ("failedBefore", VersionGates.SafeDefaultsVersion)
+        : GatedCriterion;
+
+    public static bool IsRepeatable(string name) => name is "state" or "tag" or "id";
 
     /// <summary>
     /// Adds one criterion; <c>state</c>, <c>tag</c> and <c>id</c> may be repeated. Returns an error message or null.
@@ -99,7 +115,12 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
             case "id":
                 bool isId = JobId.TryParse(text, out JobId id);
                 _ids.Add(id);
-                return isId ? null : "Is not a job id.";
+                return !isId ? "Is not a job id."
+                    : _ids.Count > JobFilter.MaxIds ? $"Must have at most {JobFilter.MaxIds} ids."
+                    : null;
+            case "schedule":
+                _schedule = text.ToArray();
+                return QueueName.IsValid(text) ? null : $"A schedule name must have {LeaseRequest.NameCharacters}.";
             case "parent":
                 _parent = JobId.TryParse(text, out JobId parent) ? parent : null;
                 return _parent is null ? "Is not a job id." : null;
@@ -110,6 +131,10 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
                 return FieldReading.CheckTime(text, out _createdAfterMs);
             case "createdBefore":
                 return FieldReading.CheckTime(text, out _createdBeforeMs);
+            case "failedAfter":
+                return FieldReading.CheckTime(text, out _failedAfterMs);
+            case "failedBefore":
+                return FieldReading.CheckTime(text, out _failedBeforeMs);
             case "retrying":
                 Retrying = text.SequenceEqual("true"u8);
                 return Retrying.Value || text.SequenceEqual("false"u8) ? null : "Must be true or false.";
@@ -145,7 +170,26 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
             Parent = _parent,
             HoldsGroup = _holdsGroup,
             HasUnreadMessages = _hasUnreadMessages,
+            Schedule = _schedule,
+            FailedAfterMs = _failedAfterMs,
+            FailedBeforeMs = _failedBeforeMs,
         };
+
+    /// <summary>
+    /// Returns the action that a request for <paramref name="action"/> performs, and narrows the filter to that action's
+    /// default. This is decided before the command is logged, so that earlier logs replay as they did.
+    /// </summary>
+    /// <param name="contradiction">An error message if the action can never select a job of this filter.</param>
+    public BulkAction Resolve(BulkAction action, out string? contradiction)
+    {
+        if (action == BulkAction.Retry && Retrying == true)
+            action = BulkAction.RetryNow;
+        contradiction = BulkScopes.FindContradiction(action, ToFilter());
+        // Someone has decided that a cancelled job must not run, so a retry must ask for it by its state or its id.
+        if (action == BulkAction.Retry && _states == 0 && _ids.Count == 0)
+            _states = 1 << (int)JobState.Dead;
+        return action;
+    }
 
     /// <summary>Encodes the filter for <see cref="JobFilter.TryRead"/>.</summary>
     public byte[] Encode()

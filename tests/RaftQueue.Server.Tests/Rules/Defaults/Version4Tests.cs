@@ -17,6 +17,10 @@ public sealed class Version4Tests
     [InlineData("GET /v1/dead/reasons?holdsGroup=true", null, "holdsGroup")]
     [InlineData("POST /v1/jobs/bulk", "{'filter':{'holdsGroup':true},'action':'cancel'}", "holdsGroup")]
     [InlineData("POST /v1/jobs/bulk", "{'filter':{'unreadMessages':true},'action':'delete'}", "unreadMessages")]
+    [InlineData("POST /v1/jobs/bulk", "{'filter':{'schedule':'s'},'action':'delete'}", "schedule")]
+    [InlineData("POST /v1/jobs/bulk", "{'filter':{'failedAfter':'2030-01-01T00:00:00Z'},'action':'retry'}", "failedAfter")]
+    [InlineData("POST /v1/jobs/bulk", "{'filter':{'failedBefore':'2030-01-01T00:00:00Z'},'action':'retry'}", "failedBefore")]
+    [InlineData("GET /v1/jobs/count?holdsGroup=true", null, "holdsGroup")]
     [InlineData("POST /v1/leases/ack", Ack, "unlessCancelled")]
     [InlineData("POST /v1/leases", $"{{'queues':['q'],'finish':{Ack}}}", "unlessCancelled")]
     public Task ANewInputNeedsTheUpgrade(string request, string? body, string name) =>

@@ -152,7 +152,7 @@ public sealed class QueueScopeTests : IDisposable
         if (reopens)
             _shard.Replica.Reopen();
         _shard.FinishOperations();
-        Assert.Equal("done 6/3/3", _shard.Replica.Operation(move));
+        Assert.Equal("done 6/3/3 Forbidden=3", _shard.Replica.Operation(move));
         Assert.Equal([3, 0, 3], new[] { Own, Foreign, letters }.Select(queue => _shard.Lease(queue, maxJobs: 9).Count));
     }
 

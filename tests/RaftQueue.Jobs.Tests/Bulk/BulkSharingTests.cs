@@ -128,7 +128,7 @@ public sealed class BulkSharingTests : IDisposable
         long pages = _shard.Replica.Pages.AllocatedPages;
         OperationId move = _shard.Begin(BulkAction.Move, new ModelFilter { Queue = "q", Type = "mail" }, to: "q");
         _shard.FinishOperations();
-        Assert.Equal("done 5000/0/5000", _shard.Replica.Operation(move));
+        Assert.Equal("done 5000/0/5000 SameQueue=5000", _shard.Replica.Operation(move));
         Assert.Equal(pages, _shard.Replica.Pages.AllocatedPages);
     }
 }

@@ -13,7 +13,7 @@ public sealed class MoveBackTests : IDisposable
     public void Dispose() => _shard.Dispose();
 
     [Theory]
-    [InlineData(false, "done 3/2/1")]
+    [InlineData(false, "done 3/2/1 NoTarget=1")]
     [InlineData(true, "done 3/3/0")]
     public void DeadLettersReturnToTheQueuesInWhichTheyDied(bool hasTarget, string progress)
     {
@@ -49,7 +49,7 @@ public sealed class MoveBackTests : IDisposable
 
         Assert.StartsWith("Ok", Stop(move), StringComparison.Ordinal);
         _shard.FinishOperations();
-        Assert.Equal($"done 10/{10 - left}/{left}", _shard.Replica.Operation(move));
+        Assert.Equal($"done 10/{10 - left}/{left} Stopped={left}", _shard.Replica.Operation(move));
         Assert.Equal(left, _shard.Lease(Dead, maxJobs: 10).Count);
         Assert.StartsWith("WrongState", Stop(move), StringComparison.Ordinal);
     }

@@ -96,7 +96,7 @@ public sealed class OperationTests : IDisposable
         _shard.Enqueue("q", new PlainJob { Key = "k" });
         OperationId redrive = Begin(CommandType.Redrive);
         RunToTheEnd();
-        Assert.Equal("done 601/600/1", _shard.Replica.Operation(redrive));
+        Assert.Equal("done 601/600/1 UniqueConflict=1", _shard.Replica.Operation(redrive));
         Assert.Contains("State = Dead", _shard.Text(first), StringComparison.Ordinal);
         Assert.Equal("q [0,601,0,0,1,0,0] oldest 1000000 totals 602/0/601", _shard.Replica.Queue("q"));
         Assert.Equal(601, _shard.Lease("q", 1_000).Count);
@@ -134,7 +134,7 @@ public sealed class OperationTests : IDisposable
         Assert.StartsWith("running", _shard.Replica.Operation(cancel), StringComparison.Ordinal);
         // The number of log entries needed: each one either selects 333 jobs for the bulk cancel or processes 250.
         Assert.InRange(RunToTheEnd(), 11, 14);
-        Assert.Equal("done 2000/1999/1", _shard.Replica.Operation(cancel));
+        Assert.Equal("done 2000/1999/1 AlreadyCancelling=1", _shard.Replica.Operation(cancel));
         Assert.Equal("q [0,1,2,0,0,1998,0] oldest 1000000 totals 2001/0/0", _shard.Replica.Queue("q"));
         Assert.Contains("State = Ready", _shard.Text(later), StringComparison.Ordinal);
         Assert.Contains("State = Ready", _shard.Text(other), StringComparison.Ordinal);
@@ -152,7 +152,7 @@ public sealed class OperationTests : IDisposable
         _shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(ids[3]));
         _shard.Enqueue("q", new PlainJob { Key = "k" });
         OperationId retry = Begin(BulkAction.Retry, new ModelFilter());
-        Assert.Equal("done 3/2/1", _shard.Replica.Operation(retry));
+        Assert.Equal("done 3/2/1 UniqueConflict=1", _shard.Replica.Operation(retry));
         Assert.Equal(
             ["Dead", "Ready", "Succeeded", "Ready"],
             ids.Select(id => _shard.Text(id).Split("State = ")[1].Split(',')[0])

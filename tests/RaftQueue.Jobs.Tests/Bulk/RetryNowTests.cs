@@ -45,7 +45,7 @@ public sealed class RetryNowTests : IDisposable
         _shard.Advance(10);
         _shard.Run(CommandType.Release, Bodies.Release(_shard.Lease(Queue), HourMs));
         _shard.FinishOperations();
-        Assert.Equal(("Scheduled", "done 21/20/1"), (_shard.StateOf(job), _shard.Replica.Operation(retry)));
+        Assert.Equal(("Scheduled", "done 21/20/1 NoLongerMatches=1"), (_shard.StateOf(job), _shard.Replica.Operation(retry)));
     }
 
     [Fact]
@@ -54,7 +54,7 @@ public sealed class RetryNowTests : IDisposable
         OperationId retry = _shard.Begin(BulkAction.RetryNow, Retrying);
         _shard.Begin(BulkAction.Cancel, Retrying);
         _shard.FinishOperations();
-        Assert.Equal((0, "done 20/0/20"), (FailReadyJobs(), _shard.Replica.Operation(retry)));
+        Assert.Equal((0, "done 20/0/20 NoLongerMatches=20"), (FailReadyJobs(), _shard.Replica.Operation(retry)));
     }
 
     [Fact]

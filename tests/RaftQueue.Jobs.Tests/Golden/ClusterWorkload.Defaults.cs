@@ -23,6 +23,7 @@ internal sealed partial class ClusterWorkload
         CopySchedules();
         ShareStoredResults();
         RequireQueues();
+        SelectByFailure();
     }
 
     private void Kill(string queue, int count) =>
@@ -151,6 +152,22 @@ internal sealed partial class ClusterWorkload
                     [.. reports.Select(id => new Command(CommandType.Delivered, Incarnation.None, 0, Bodies.Delivered(id, null)))]
                 );
         }
+    }
+
+    private void SelectByFailure()
+    {
+        string queue = QueueOf(0, "deployed");
+        cluster.Enqueue(queue, new PlainJob(), new PlainJob(), new PlainJob());
+        Kill(queue, 1);
+        cluster.Settle(1_000);
+        long deployedAt = cluster.StoreOf(0).LastTimestampMs - 1;
+        Kill(queue, 1);
+        Bulk(BulkAction.Cancel, new() { Queue = queue, Schedule = "none" });
+        Bulk(BulkAction.Retry, new() { Queue = queue, FailedAfter = deployedAt });
+        Bulk(BulkAction.Retry, new() { Queue = queue, FailedBefore = deployedAt });
+        Kill(queue, 1);
+        Bulk(BulkAction.Delete, new() { Queue = queue, NotFailedSince = deployedAt });
+        DeleteQueue(queue);
     }
 
     private void RequireQueues()

@@ -39,6 +39,7 @@ public sealed class OpenApiTests
         ("LimitSpec", typeof(LimitSettings)),
         ("QuotaSpec", typeof(QuotaSettings)),
         ("JobList", typeof(Page)),
+        ("JobCount", typeof(CountPage)),
         ("DependencyList", typeof(Page)),
         ("QueueList", typeof(Page)),
         ("ScheduleList", typeof(Page)),
@@ -70,8 +71,7 @@ public sealed class OpenApiTests
         "Cluster.shards.idempotencyKeys",
         "Cluster.shards.maxIdempotencyKeys",
         "Cluster.shards.pages",
-        // These fields serve the dashboard's job list: the selection of jobs, previews and the progress of a search.
-        "JobFilter.id",
+        // These fields serve the dashboard's job list: previews and the progress of a search.
         "JobList.searchedPercent",
         "ListedJob.payloadPreview",
         // Not supported: a binary payload for the next run, a queue's default source, the job that a single validation error

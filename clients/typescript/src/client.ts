@@ -8,13 +8,17 @@ import { Pipeline } from "./middleware.js";
 import { requireAtLeast } from "./settings.js";
 import { Transport, type ApiRequest } from "./transport.js";
 import type {
+  BulkAction,
   BulkFilter,
   CallOptions,
+  ChangeJobsOptions,
   ClearResumeStateOptions,
   ClientArguments,
   ClientOptions,
+  CountOptions,
   DeletionFilter,
   EnqueueOptions,
+  JobCount,
   JobEvent,
   JobFilter,
   Operation,
@@ -111,6 +115,27 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   /** Lists the jobs that match the filter, and fetches them in pages. A job that matches throughout is listed exactly once. */
   async *listJobs(filter: JobFilter = {}, { signal }: CallOptions = {}): AsyncGenerator<Job, void> {
     for await (const job of this.#list<Job>("v1/jobs", "jobs", signal, filter)) yield decodePayload(job);
+  }
+
+  /** Counts the jobs that match a filter. */
+  async countJobs(filter: Omit<JobFilter, "order"> = {}, { action, signal }: CountOptions = {}): Promise<JobCount> {
+    let cursor: string | undefined;
+    for (let count = 0; ;) {
+      const path = `v1/jobs/count?${encodeQuery({ ...filter, action, cursor })}`;
+      const page = await this.#transport.send<JobCount & { next?: string }>({ method: "GET", path, signal });
+      count += page.count;
+      if (!page.next) return { count, countedAt: page.countedAt };
+      cursor = page.next;
+    }
+  }
+
+  /** Starts to cancel, retry, delete or move the jobs that match a filter, and returns the id of that operation. */
+  async changeJobs(
+    action: BulkAction,
+    filter: Omit<JobFilter, "order" | "holdsLimit">,
+    { to, all, countedAt, ...options }: ChangeJobsOptions = {},
+  ): Promise<{ operation: string }> {
+    return this.#post("v1/jobs/bulk", options, JSON.stringify({ action, filter: bulkConditions(filter), to, all, countedAt }));
   }
 
   /**
@@ -305,7 +330,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
    * failures. Jobs that wait for their own delay or a sleep are not affected.
    */
   async retryNow(queue: string, filter: BulkFilter = {}, options: WriteOptions = {}): Promise<{ operation: string }> {
-    const conditions = { ...bulkConditions(queue, filter), retrying: true };
+    const conditions = { ...bulkConditions(filter, { queue }), retrying: true };
     return this.#post("v1/jobs/bulk", options, JSON.stringify({ action: "retry", filter: conditions }));
   }
 
@@ -316,7 +341,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
 
   /** Starts to delete the finished jobs of a queue that match the filter, and returns the id of that operation. */
   async deleteJobs(queue: string, filter: DeletionFilter = {}, options: WriteOptions = {}): Promise<{ operation: string }> {
-    const conditions = bulkConditions(queue, filter);
+    const conditions = bulkConditions(filter, { queue });
     if (![filter.state ?? []].flat().every((state) => FINISHED_STATES.includes(state))) {
       throw new TypeError("Only finished jobs can be deleted. Cancel the others first, or purge the queue.");
     }
@@ -442,9 +467,9 @@ function decodeSchedule(schedule: Schedule): Schedule {
   return schedule;
 }
 
-function bulkConditions(queue: string, filter: BulkFilter): object {
+function bulkConditions(filter: object, scope: { queue?: string } = {}): object {
   if (Object.prototype.toString.call(filter) !== "[object Object]") throw new TypeError("The filter must be a plain object.");
-  const conditions = { ...filter, queue };
+  const conditions = { ...filter, ...scope };
   // A value that is missing by accident must not widen the operation.
   requireFinite(conditions);
   for (const [name, value] of Object.entries(conditions)) {

@@ -46,7 +46,7 @@ export function encodeQuery(parameters: object): string {
   const query = new URLSearchParams();
   for (const [name, values] of Object.entries(parameters)) {
     // Without the parameter, "any of no states" would select every job.
-    if (name === "state" && values?.length === 0) throw new TypeError("state must not be empty.");
+    if ((name === "state" || name === "id") && values?.length === 0) throw new TypeError(`${name} must not be empty.`);
     for (const value of [values].flat()) {
       if (value === null) throw new TypeError(`${name} must not be null.`);
       if (value !== undefined) query.append(name, value instanceof Date ? value.toISOString() : String(value));

@@ -67,8 +67,8 @@ public sealed record JobFilter
     }
 
     /// <summary>
-    /// Matches the job with this id, the children of its waits at any depth, and the events that they created. Only listings and
-    /// <see cref="BulkAction.Cancel"/> support it. Once such a cancel is done, none of those jobs is leased again.
+    /// Matches the job with this id, the children of its waits at any depth, and the events that they created. Of the bulk actions, only
+    /// <see cref="BulkAction.Cancel"/> supports it. Once such a cancel is done, none of those jobs is leased again.
     /// </summary>
     [DisallowNull]
     public string? Tree
@@ -106,7 +106,7 @@ public sealed record JobFilter
 
     /// <summary>
     /// Matches the leased jobs that hold a permit of this limit or, if the name ends in <c>*</c>, of any limit with that prefix.
-    /// Only listings support it, because a bulk change cannot end a lease.
+    /// Only listings and counts support it, because a bulk change cannot end a lease.
     /// </summary>
     [DisallowNull]
     public string? HoldsLimit
@@ -124,6 +124,39 @@ public sealed record JobFilter
 
     [DisallowNull]
     public DateTimeOffset? CreatedBefore
+    {
+        get;
+        init => field = Criterion(value);
+    }
+
+    /// <summary>Matches dead and retrying jobs that last failed after this time. A bulk change needs cluster version 5.</summary>
+    [DisallowNull]
+    public DateTimeOffset? FailedAfter
+    {
+        get;
+        init => field = Criterion(value);
+    }
+
+    /// <summary>Matches dead and retrying jobs that last failed before this time. A bulk change needs cluster version 5.</summary>
+    [DisallowNull]
+    public DateTimeOffset? FailedBefore
+    {
+        get;
+        init => field = Criterion(value);
+    }
+
+    /// <summary>Matches the jobs that this schedule has created. A bulk change needs cluster version 5.</summary>
+    [DisallowNull]
+    public string? Schedule
+    {
+        get;
+        init => field = Criterion(value);
+    }
+
+    /// <summary>Matches the jobs with these ids, of which there can be up to 100.</summary>
+    [JsonPropertyName("id")]
+    [DisallowNull]
+    public IReadOnlyList<string>? Ids
     {
         get;
         init => field = Criterion(value);

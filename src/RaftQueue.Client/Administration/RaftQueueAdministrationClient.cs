@@ -138,11 +138,22 @@ public class RaftQueueAdministrationClient : IDisposable
     )
     {
         options ??= new();
-        string path =
-            $"v1/jobs?limit=1000{(options.NewestFirst ? "&order=newest" : "")}"
-            + $"{(options.IncludeContent ? "" : "&fields=" + SummaryFields)}{filter.ToQuery()}";
+        string fields = options.IncludeContent ? "" : "&fields=" + SummaryFields;
+        string path = $"v1/jobs?limit=1000{options.OrderQuery()}{fields}{filter.ToQuery()}";
         return _api.PagesAsync(path, cancellationToken).SelectMany(page => page.Jobs!);
     }
+
+    /// <summary>Counts the jobs that match a filter. An empty filter matches all jobs.</summary>
+    public virtual Task<JobCount> CountJobsAsync(JobFilter filter, CancellationToken cancellationToken = default) =>
+        JobCounting.RunAsync(_api, filter, action: null, progress: null, cancellationToken);
+
+    /// <summary>Counts the jobs that a bulk change with this filter and action would select.</summary>
+    /// <exception cref="RaftQueueException">The filter does not fit the action (<c>invalid_request</c>).</exception>
+    public virtual Task<JobCount> CountJobsAsync(
+        JobFilter filter,
+        BulkAction action,
+        CancellationToken cancellationToken = default
+    ) => JobCounting.RunAsync(_api, filter, action, progress: null, cancellationToken);
 
     /// <summary>
     /// Cancels, retries or deletes all jobs that match a filter. Returns an operation id for <see cref="GetOperationAsync"/>.
@@ -171,7 +182,7 @@ public class RaftQueueAdministrationClient : IDisposable
     {
         ApiRequest request = Post(
             "v1/jobs/bulk",
-            new BulkRequest(filter, action, options?.All ?? false, options?.Destination),
+            new BulkRequest(filter, action, options?.All ?? false, options?.Destination, options?.CountedAt),
             ClientJson.Relaxed.BulkRequest,
             NewKey()
         );

@@ -42,6 +42,7 @@ namespace RaftQueue.Client;
 [JsonSerializable(typeof(JobLog))]
 [JsonSerializable(typeof(JobEvent))]
 [JsonSerializable(typeof(BulkRequest))]
+[JsonSerializable(typeof(CountPage))]
 [JsonSerializable(typeof(Page))]
 [JsonSerializable(typeof(OperationReply))]
 [JsonSerializable(typeof(OperationInfo))]
@@ -154,7 +155,9 @@ internal sealed record Page(
     string? Next = null
 );
 
-internal sealed record BulkRequest(JobFilter Filter, BulkAction Action, bool All, string? To = null);
+internal sealed record BulkRequest(JobFilter Filter, BulkAction Action, bool All, string? To, DateTimeOffset? CountedAt);
+
+internal sealed record CountPage(long Count, DateTimeOffset CountedAt, string? Next, int? SearchedPercent);
 
 internal sealed record RetryRequest(bool Force, JsonText? ResumeState = null, MessageHandling? Messages = null);
 

@@ -17,7 +17,7 @@ from ._errors import (
     StepError,
     UniqueConflictError,
 )
-from ._management.bulk import Operation
+from ._management.bulk import JobCount, Operation
 from ._management.events import JobEvent
 from ._management.messages import Message, SentMessage
 from ._management.models import Limit, Queue, Rate
@@ -49,6 +49,7 @@ __all__ = [
     "EnqueuedTask",
     "Job",
     "JobCancelledError",
+    "JobCount",
     "JobDeadError",
     "JobDefaults",
     "JobEvent",

@@ -175,6 +175,8 @@ class Client:
     run_schedule = _blocking(AsyncClient.run_schedule)
     delete_schedule = _blocking(AsyncClient.delete_schedule)
     list_jobs = _iterating(AsyncClient.list_jobs)
+    count_jobs = _blocking(AsyncClient.count_jobs)
+    change_jobs = _blocking(AsyncClient.change_jobs)
     retry_job = _blocking(AsyncClient.retry_job)
     list_queues = _iterating(AsyncClient.list_queues)
     get_queue = _blocking(AsyncClient.get_queue)

@@ -98,6 +98,13 @@ export interface JobFilter {
   /** A string is in RFC 3339 format. */
   createdAfter?: Date | string;
   createdBefore?: Date | string;
+  /** Select dead and retrying jobs by the time of their last failure. A bulk change needs cluster version 5. */
+  failedAfter?: Date | string;
+  failedBefore?: Date | string;
+  /** The schedule that created the jobs. A bulk change needs cluster version 5. */
+  schedule?: string;
+  /** One job's id, or any of up to 100. */
+  id?: string | readonly string[];
   /** The worker of the current or latest attempt. */
   worker?: string;
   /** Text in the payload. The case of ASCII letters is ignored. */
@@ -112,8 +119,34 @@ export interface JobFilter {
   holdsGroup?: true;
   /** Selects the jobs that have succeeded with unread messages. */
   unreadMessages?: true;
-  /** The order of the times of the enqueues. Default: `oldest`. */
-  order?: "oldest" | "newest";
+  /**
+   * `oldest` (the default) or `newest` by the time of the enqueue, or each `state`'s own order, such as ready jobs by priority
+   * and dead jobs with the most recent first. That is the fastest, but does not accept `tree`.
+   */
+  order?: "oldest" | "newest" | "state";
+}
+
+/** A `retry` selects only dead jobs, unless the filter's `state`, `id` or `retrying` asks for others. */
+export type BulkAction = "cancel" | "retry" | "delete" | "move";
+
+export interface CountOptions extends CallOptions {
+  /** Counts only the jobs that `changeJobs` would select with this action. */
+  action?: BulkAction;
+}
+
+export interface JobCount {
+  count: number;
+  /** The cluster time of the count, in RFC 3339 format. */
+  countedAt: string;
+}
+
+export interface ChangeJobsOptions extends WriteOptions {
+  /** The destination queue of a move. */
+  to?: string;
+  /** Must be true if the filter is empty. */
+  all?: boolean;
+  /** From `countJobs`. Leaves out the jobs that were created later and, from cluster version 5, those that have failed since. */
+  countedAt?: string;
 }
 
 export interface WaitOptions extends CallOptions {
@@ -138,6 +171,8 @@ export interface Operation {
   matched: number;
   changed: number;
   skipped: number;
+  /** The skipped jobs by reason, such as `uniqueConflict`. Absent if there are none, and below cluster version 5. */
+  skippedBy?: Record<string, number>;
 }
 
 export interface WatchOptions extends CallOptions {

@@ -31,6 +31,10 @@ const models = [
   ["Rate", "api.Rate"],
   ["LimitSpec", "api.LimitSettings"],
   ["Limit", "api.Limit"],
+  ["JobFilter", "api.JobFilter"],
+  // The client follows a count to its end, and waits until an operation is done.
+  ["JobCount", "api.JobCount", "next searchedPercent"],
+  ["Operation", "api.Operation", "state"],
   // The queue is a separate argument.
   ["FollowUp", "api.NewJob", "queue payloadBase64"],
   // The worker adds the token, the log lines and the follow-ups.

@@ -13,8 +13,9 @@ public enum BulkAction
     Cancel,
 
     /// <summary>
-    /// Makes dead or cancelled jobs ready again and resets their attempt counts. If <see cref="JobFilter.Retrying"/> is true, it
-    /// instead makes the jobs that wait in their backoff due, and keeps their attempt counts.
+    /// Makes dead jobs ready again and resets their attempt counts. It includes cancelled jobs only if the filter selects them by
+    /// their state or id. If <see cref="JobFilter.Retrying"/> is true, it instead makes the jobs that wait in their backoff due,
+    /// and keeps their attempt counts.
     /// </summary>
     Retry,
 

@@ -8,4 +8,10 @@ public sealed record ChangeJobsOptions
 
     /// <summary>The destination queue, which <see cref="BulkAction.Move"/> requires.</summary>
     public string? Destination { get; set; }
+
+    /// <summary>
+    /// The <see cref="JobCount.CountedAt"/> of a count. The change leaves out the jobs that were created after that count and,
+    /// from cluster version 5, those that have failed since.
+    /// </summary>
+    public DateTimeOffset? CountedAt { get; set; }
 }

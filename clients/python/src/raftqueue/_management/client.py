@@ -8,15 +8,26 @@ from urllib.parse import urlencode
 
 from .._errors import RaftQueueError
 from .._models import Job, Json, job_fields
-from .._options import encode, strings, timestamp, without_none
+from .._options import encode, timestamp, without_none
 from .._transport import backoff_seconds, path_of
-from .bulk import BulkFilter, DeletionFilter, Operation, filter_json
+from .bulk import (
+    Action,
+    BulkFilter,
+    ChangeFilter,
+    CountFilter,
+    DeletionFilter,
+    JobCount,
+    Operation,
+    State,
+    filter_json,
+    filter_query,
+    queue_filter_json,
+)
 from .messages import SentMessage, dump_payload
 from .models import Limit, Queue, Rate, parse_limit, parse_queue
 from .settings import QueueSettings, rate_json, settings_patch, without_nulls
 
 _T = TypeVar("_T")
-_State = Literal["scheduled", "ready", "blocked", "leased", "succeeded", "dead", "cancelled"]
 
 
 class Management(abc.ABC):
@@ -24,7 +35,7 @@ class Management(abc.ABC):
         self,
         queue: str | None = None,
         *,
-        state: _State | Sequence[_State] | None = None,
+        state: State | Sequence[State] | None = None,
         type: str | None = None,
         tags: Sequence[str] | None = None,
         group: str | None = None,
@@ -33,6 +44,10 @@ class Management(abc.ABC):
         tree: str | None = None,
         created_after: datetime | None = None,
         created_before: datetime | None = None,
+        failed_after: datetime | None = None,
+        failed_before: datetime | None = None,
+        schedule: str | None = None,
+        ids: Sequence[str] | None = None,
         worker: str | None = None,
         payload_contains: str | None = None,
         error_contains: str | None = None,
@@ -40,7 +55,7 @@ class Management(abc.ABC):
         retrying: bool | None = None,
         holds_group: Literal[True] | None = None,
         unread_messages: Literal[True] | None = None,
-        order: Literal["oldest", "newest"] | None = None,
+        order: Literal["oldest", "newest", "state"] | None = None,
     ) -> AsyncIterator[Job]:
         """Iterates over the jobs that match all of the arguments. Pages are read as needed, so this is not a snapshot.
 
@@ -49,36 +64,56 @@ class Management(abc.ABC):
             tags: A job must have all of these.
             parent: The id of the job that created the jobs as its follow-ups, children or events.
             tree: The id of a job. Selects that job, the children of its waits at any depth, and the events that they created.
+            failed_after, failed_before: Select dead and retrying jobs by the time of their last failure.
+            schedule: The name of the schedule that created the jobs.
+            ids: Up to 100 job ids, of which any must match.
             worker: The name of the worker that has, or last had, the job's lease.
             payload_contains, error_contains: A text to search for, ignoring the case of ASCII letters.
             holds_limit: The name of a limit of which the job holds a permit.
             retrying: Whether the job waits for another attempt after a failure.
             holds_group: True selects the dead jobs that their groups wait for.
             unread_messages: True selects the jobs that have succeeded with unread messages.
-            order: By the time of the enqueue. The default is `oldest` first.
+            order: `oldest` (the default) or `newest` by the time of the enqueue, or each `state`'s own order, such as ready
+                jobs by priority and dead jobs with the most recent first. That is the fastest, but does not accept `tree`.
         """
-        if state is not None and not state:
-            raise ValueError("state must name at least one state, or be None for all of them.")
-        query: Json = {
+        conditions = {
             "queue": queue,
-            "state": state if state is None or isinstance(state, str) else list(state),
+            "state": state,
             "type": type,
-            "tag": None if tags is None else strings(tags),
+            "tags": tags,
             "group": group,
-            "uniqueKey": unique_key,
+            "unique_key": unique_key,
             "parent": parent,
             "tree": tree,
-            "createdAfter": created_after and timestamp(created_after),
-            "createdBefore": created_before and timestamp(created_before),
+            "created_after": created_after,
+            "created_before": created_before,
+            "failed_after": failed_after,
+            "failed_before": failed_before,
+            "schedule": schedule,
+            "ids": ids,
             "worker": worker,
-            "payloadContains": payload_contains,
-            "errorContains": error_contains,
-            "holdsLimit": holds_limit,
+            "payload_contains": payload_contains,
+            "error_contains": error_contains,
+            "holds_limit": holds_limit,
+            "retrying": retrying,
+            "holds_group": holds_group,
+            "unread_messages": unread_messages,
             "order": order,
         }
-        flags = {"retrying": retrying, "holdsGroup": holds_group, "unreadMessages": unread_messages}
-        query |= {name: str(flag).lower() for name, flag in without_none(flags).items()}
-        return self._list("jobs", lambda data: Job(**job_fields(data)), **without_none(query))
+        return self._list("jobs", lambda data: Job(**job_fields(data)), **filter_query(without_none(conditions)))
+
+    async def count_jobs(
+        self, queue: str | None = None, *, action: Action | None = None, **conditions: Unpack[CountFilter]
+    ) -> JobCount:
+        """Counts the jobs that match as in `list_jobs` or, with an `action`, those that `change_jobs` would select."""
+        query = without_none({"queue": queue, "action": action}) | filter_query(conditions, CountFilter)
+        count = 0
+        while True:
+            page = await self._request("GET", f"/v1/jobs/count?{urlencode(query, doseq=True)}")
+            count += page["count"]
+            if "next" not in page:
+                return JobCount(count, datetime.fromisoformat(page["countedAt"]))
+            query["cursor"] = page["next"]
 
     async def retry_job(self, job_id: str, *, messages: Literal["keep", "delete"] | None = None) -> Job:
         """Runs a dead, cancelled or succeeded job again, with all of its attempts.
@@ -157,13 +192,40 @@ class Management(abc.ABC):
 
         The jobs keep their failures. Jobs that wait for their own delay or a sleep are not affected.
         """
-        body = encode({"action": "retry", "filter": {**filter_json(queue, conditions, BulkFilter), "retrying": True}})
+        body = encode({"action": "retry", "filter": {**queue_filter_json(queue, conditions, BulkFilter), "retrying": True}})
         return str((await self._request("POST", "/v1/jobs/bulk", body))["operation"])
 
     async def delete_jobs(self, queue: str, **conditions: Unpack[DeletionFilter]) -> str:
         """Starts to delete a queue's finished jobs that match as in `list_jobs`, and returns the operation's id."""
-        body = encode({"action": "delete", "filter": filter_json(queue, conditions, DeletionFilter)})
+        body = encode({"action": "delete", "filter": queue_filter_json(queue, conditions, DeletionFilter)})
         return str((await self._request("POST", "/v1/jobs/bulk", body))["operation"])
+
+    async def change_jobs(
+        self,
+        action: Action,
+        queue: str,
+        *,
+        to: str | None = None,
+        counted_at: datetime | None = None,
+        **conditions: Unpack[ChangeFilter],
+    ) -> str:
+        """Starts to cancel, retry, delete or move a queue's jobs that match as in `list_jobs`. Returns the operation's id.
+
+        A retry selects only dead jobs, unless `state`, `ids` or `retrying` asks for others. `failed_after`, `failed_before` and
+        `schedule` need cluster version 5.
+
+        Args:
+            to: The destination queue of a move.
+            counted_at: From `count_jobs`. Leaves out the jobs that were created later and, from cluster version 5, those that
+                have failed since.
+        """
+        body = {
+            "action": action,
+            "filter": filter_json({"queue": queue}) | filter_json(conditions, ChangeFilter),
+            "to": to,
+            "countedAt": counted_at and timestamp(counted_at),
+        }
+        return str((await self._request("POST", "/v1/jobs/bulk", encode(without_none(body))))["operation"])
 
     async def wait_for_operation(self, operation_id: str) -> Operation:
         """Waits until a bulk operation, such as a purge, is done."""
@@ -171,7 +233,7 @@ class Management(abc.ABC):
         while (data := await self._request("GET", path_of("operations", operation_id)))["state"] != "done":
             await self._pause(backoff_seconds(polls))
             polls += 1
-        return Operation(data["matched"], data["changed"], data["skipped"])
+        return Operation(data["matched"], data["changed"], data["skipped"], data.get("skippedBy", {}))
 
     def list_limits(self) -> AsyncIterator[Limit]:
         """Iterates over all named limits, in the order of their names."""

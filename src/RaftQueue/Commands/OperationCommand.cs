@@ -37,14 +37,37 @@ internal static class OperationCommand
         return ExitCode.OutcomeUnknown;
     }
 
-    private static void Write(OperationInfo operation) =>
+    private static void Write(OperationInfo operation)
+    {
         Console.Out.WriteLine(
-            Words.Count(operation.Changed, "job")
-                + (
-                    operation.Skipped > 0
-                        ? $", {operation.Skipped} skipped (for example: state changed, unique key in use, "
-                            + "a later version succeeded, has dependencies, or awaits an event)"
-                        : ""
-                )
+            Words.Count(operation.Changed, "job") + (operation.Skipped > 0 ? $", {operation.Skipped} skipped" : "")
         );
+        foreach ((string reason, long jobs) in operation.SkippedBy.OrderByDescending(static one => one.Value))
+            Console.Out.WriteLine($"  {jobs} {reason}{(Explain(reason) is { } meaning ? $": {meaning}" : "")}");
+        if (operation is { Skipped: > 0, SkippedBy.Count: 0 })
+            Console.Error.WriteLine("raftqueue: from cluster version 5 on, an operation says why it skipped jobs.");
+    }
+
+    private static string? Explain(string reason) =>
+        reason switch
+        {
+            "noLongerMatches" => "changed after it was selected",
+            "alreadyCancelling" => "running, and its cancellation had already been requested",
+            "moved" => "moved to another queue, such as a dead letter queue",
+            "external" => "an external job, which is completed or retried by its id",
+            "dependencyRejected" => "depends on an external job that was completed with an error",
+            "dependencyLost" => "a dependency was removed before it succeeded",
+            "superseded" => "a later version has started or succeeded",
+            "uniqueConflict" => "another job holds its unique key",
+            "cancelledLater" => "a later bulk cancel matches it",
+            "forbidden" => "outside the token's queues",
+            "sameQueue" => "already in that queue",
+            "hasDependencies" => "has dependencies or dependents",
+            "hasMessages" => "has or awaits messages",
+            "hasVersions" => "runs in order with other versions of it",
+            "tooManyQueues" => "the target queue cannot be created",
+            "quotaExceeded" => "the copy would exceed a quota",
+            "unknown" => "skipped before the cluster was upgraded",
+            _ => null,
+        };
 }

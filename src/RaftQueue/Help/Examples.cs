@@ -72,10 +72,11 @@ internal static class Examples
         ],
         ["raftqueue jobs"] =
         [
-            "raftqueue jobs mail --state dead",
+            "raftqueue jobs mail --state dead --order state",
             "raftqueue jobs --retrying",
             "raftqueue jobs --state ready --state leased --newest --limit 10",
         ],
+        ["raftqueue jobs count"] = ["raftqueue jobs count mail --state dead", "raftqueue jobs count --failed-after 2h"],
         ["raftqueue jobs move"] =
         [
             "raftqueue jobs move mail --state dead --to mail-review",
@@ -83,8 +84,8 @@ internal static class Examples
         ],
         ["raftqueue jobs retry"] =
         [
-            "raftqueue jobs retry mail --state dead",
-            "raftqueue jobs retry --type invoice",
+            "raftqueue jobs retry mail --failed-after 2h --dry-run",
+            "raftqueue jobs retry --type invoice --state dead",
             "raftqueue jobs retry mail --retrying",
         ],
         ["raftqueue jobs cancel"] =

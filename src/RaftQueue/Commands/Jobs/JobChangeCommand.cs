@@ -88,7 +88,7 @@ internal static class JobChangeCommand
             WriteFinishedSteps(job);
             if (!change.ClearResumeState)
             {
-                if (!IsConfirmed())
+                if (!Question.IsConfirmed("Start the job over?"))
                     return ExitCode.Fail($"job {id} was not changed. To start it over, add --clear-resume-state.");
                 // The confirmation does not cover steps that finish later.
                 change = change with { ClearResumeState = true, IfVersion = job.Version };
@@ -139,13 +139,5 @@ internal static class JobChangeCommand
         Console.Error.WriteLine(
             "Nothing is undone. If the job has reversed earlier work, such as a payment, enqueue a new job instead."
         );
-    }
-
-    private static bool IsConfirmed()
-    {
-        if (Console.IsInputRedirected || Console.IsErrorRedirected)
-            return false;
-        Console.Error.Write("Start the job over? [y/N] ");
-        return Console.ReadLine()?.Trim().ToUpperInvariant() is "Y" or "YES";
     }
 }

@@ -290,7 +290,7 @@ groups:
           severity: warning
         annotations:
           summary: Queue {{ $labels.queue }} of cluster {{ $labels.raftqueue_cluster }} has {{ $value }} dead jobs.
-          runbook: docs/operations/runbooks.md#9-a-queue-has-dead-jobs
+          runbook: docs/operations/runbooks.md#9-a-bad-deployment
 
       - alert: RaftQueueGroupHeld
         expr: max by (raftqueue_cluster, queue) (raftqueue_queue_held_groups and ignoring (queue) raftqueue_ready == 1) > 0

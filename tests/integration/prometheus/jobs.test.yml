@@ -118,7 +118,7 @@ tests:
           - exp_labels: { severity: warning, raftqueue_cluster: a, queue: mail }
             exp_annotations:
               summary: Queue mail of cluster a has 3 dead jobs.
-              runbook: docs/operations/runbooks.md#9-a-queue-has-dead-jobs
+              runbook: docs/operations/runbooks.md#9-a-bad-deployment
       - { alertname: RaftQueueDeadJobs, eval_time: 7m, exp_alerts: [] }
 
   - name: held groups

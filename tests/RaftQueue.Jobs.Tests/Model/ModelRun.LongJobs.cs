@@ -152,7 +152,12 @@ public sealed partial class ModelRun
             DependsOn = dependsOn,
             RunsAfterFailure = choices.OneIn(2),
         };
+        bool isQuotaFull = _hasQuotas && choices.OneIn(4);
+        if (isQuotaFull)
+            PutQuota(new Quota("*", MaxQueues: null, MaxBytes: 0));
         Call(CommandType.Release, choices.OneIn(8) ? [item, item] : [item], Key(choices, 11));
+        if (isQuotaFull)
+            PutQuota(new Quota("*", MaxQueues: null, MaxBytes: 4_000));
         if (choices.OneIn(5))
             Interrupt(choices);
         SteerAfter(token, choices);

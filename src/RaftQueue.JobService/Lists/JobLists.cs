@@ -6,7 +6,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>Lists jobs in pages, oldest or newest first. Thread-safe.</summary>
+/// <summary>Lists jobs in pages: oldest first, newest first, or in the order of their states. Thread-safe.</summary>
 public sealed class JobLists(Node node) : IDisposable
 {
     /// <summary>The approximate maximum size of a page. The job that crosses this size is the last one included.</summary>
@@ -16,6 +16,9 @@ public sealed class JobLists(Node node) : IDisposable
     /// The maximum number of jobs per state machine read. It is small because a read blocks the applying of log entries.
     /// </summary>
     private const int JobsPerRead = 100;
+
+    /// <summary>The number of reads after which a walk responds with what it has found, so that its client can stop.</summary>
+    private const int MaxWalkStepsPerPage = 128;
 
     private readonly JobSearch _search = new(node);
     private readonly SemaphoreSlim _textSearchTurns = new(1);
@@ -45,15 +48,13 @@ public sealed class JobLists(Node node) : IDisposable
         CancellationToken cancellationToken
     )
     {
-        var criteria = new SearchCriteria(query.Filter, caller.Queues)
-        {
-            HoldsLimit = query.HoldsLimit,
-            Tree = query.Tree,
-            OnlyExternal = query.FindsExternalByKey,
-        };
+        SearchCriteria criteria = CriteriaOf(caller, query);
         IReadOnlyList<ShardId> shards = ShardsOf(caller, query);
-        using var pace = new SearchPace(criteria.Decode().HasText ? _textSearchTurns : null, node.Clock);
-        if (await _search.FindAsync(criteria, shards, after, pace, cancellationToken).ConfigureAwait(false) is not { } found)
+        using SearchPace pace = PaceOf(criteria);
+        if (
+            await _search.FindAsync(criteria, shards, after, limit, pace, cancellationToken).ConfigureAwait(false)
+            is not { } found
+        )
             return null;
         if (found.Progress is not null)
             return new JobPage([], after.Job, found.Progress);
@@ -90,7 +91,56 @@ public sealed class JobLists(Node node) : IDisposable
         return new JobPage(parts, last);
     }
 
-    private IReadOnlyList<ShardId> ShardsOf(Caller caller, JobQuery query)
+    /// <summary>Like <see cref="ReadAsync"/>, in the order of the queues' own lists. The query must not name a tree.</summary>
+    public async Task<WalkPage?> WalkAsync(
+        Caller caller,
+        JobQuery query,
+        WalkCursor from,
+        int limit,
+        CancellationToken cancellationToken
+    )
+    {
+        SearchCriteria criteria = CriteriaOf(caller, query);
+        using SearchPace pace = PaceOf(criteria);
+        var parts = new List<(ShardId Shard, ReadOnlyMemory<byte> Jobs)>();
+        (int bytes, int steps) = (0, 0);
+        foreach (ShardId shard in ShardsOf(caller, query).Where(shard => shard.Value >= from.Shard.Value))
+        {
+            for (WalkPosition? next = shard == from.Shard ? from.Position : default; next is { } at; steps++)
+            {
+                if (limit == 0 || bytes >= PageBytes || steps == MaxWalkStepsPerPage || pace.IsPageOver)
+                    return new WalkPage(parts, new WalkCursor(shard, at));
+                await pace.WaitAsync(cancellationToken).ConfigureAwait(false);
+                WalkStep step = default;
+                ReadOutcome read = await node.ReadAsync(shard, ReadConsistency.Stale, 0, Write, cancellationToken)
+                    .ConfigureAwait(false);
+                if (!read.Decided || step.IsLost)
+                    return read.Decided ? new WalkPage([], Next: null, IsLost: true) : null;
+                parts.Add((shard, read.Result));
+                (next, limit, bytes) = (step.Next, limit - step.Jobs, bytes + read.Result.Length);
+
+                bool Write(JobStore store, int unused, PooledBuffer into)
+                {
+                    step = store.Lists.Write(criteria.Decode(), at, query.Parts, limit, PageBytes - bytes, into);
+                    return true;
+                }
+            }
+        }
+
+        return new WalkPage(parts, Next: null);
+    }
+
+    internal static SearchCriteria CriteriaOf(Caller caller, JobQuery query) =>
+        new(query.Filter, caller.Queues)
+        {
+            HoldsLimit = query.HoldsLimit,
+            Tree = query.Tree,
+            OnlyExternal = query.FindsExternalByKey,
+        };
+
+    internal SearchPace PaceOf(SearchCriteria criteria) => new(criteria.Decode().HasText ? _textSearchTurns : null, node.Clock);
+
+    internal IReadOnlyList<ShardId> ShardsOf(Caller caller, JobQuery query)
     {
         if (query.Queue.Length > 0)
             caller.RequireQueue(query.Queue);

@@ -8,7 +8,8 @@ using RaftQueue.Runtime;
 namespace RaftQueue.JobService;
 
 /// <summary>One pass through the shards that collects the first jobs after a cursor that match a filter.</summary>
-internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<ShardId> shards, JobListCursor cursor)
+/// <param name="limit">The size of the page that is being read.</param>
+internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<ShardId> shards, JobListCursor cursor, int limit)
 {
     /// <summary>
     /// The maximum number of results of one scan. If more jobs match, the scan is repeated when the reader reaches the end.
@@ -23,13 +24,12 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
     private JobPosition _before = cursor.NewestFirst ? cursor.Job : JobPosition.End;
     private bool _isTruncated;
     private int _shard;
-    private long _from;
-    private long _slots;
+    private ShardSearch? _search;
 
     public bool IsDone => _tree is null ? _shard == shards.Count : _tree.NextShard is null;
 
     /// <summary>The fraction of the scan that is done. All shards have the same weight.</summary>
-    public double Progress => (_shard + (_from > 0 ? Math.Min(1, (double)_from / _slots) : 0)) / shards.Count;
+    public double Progress => (_shard + (_search?.Progress ?? 0)) / shards.Count;
 
     public int Count => _found.Count;
 
@@ -37,24 +37,25 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
     public async ValueTask<bool> TryStepAsync(CancellationToken cancellationToken)
     {
         ShardId shard = _tree?.NextShard ?? shards[_shard];
+        (ListedJob after, ListedJob before) = (_after.In(shard), _before.In(shard));
+        _search ??= new ShardSearch(cursor.NewestFirst ? limit : null);
         ReadOutcome read = await node.ReadAsync(
                 shard,
                 ReadConsistency.Stale,
-                new Step(criteria, _after.In(shard), _before.In(shard), _from, _tree),
+                new Step(criteria, after, before, From: 0, _tree) { Search = _tree is null ? _search : null },
                 static (store, step, into) => step.Run(store, into),
                 cancellationToken
             )
             .ConfigureAwait(false);
         if (!read.Decided)
             return false;
-        _from = BinaryPrimitives.ReadInt64LittleEndian(read.Result.Span);
-        _slots = BinaryPrimitives.ReadInt64LittleEndian(read.Result.Span[sizeof(long)..]);
         foreach (ListedJob job in Step.JobsOf(read))
             _found.Add(new JobPosition(shard, job));
         if (_found.Count >= 2 * MaxResults)
             SortAndTruncate();
-        if (_from == 0 && _tree is null)
-            _shard++;
+        _isTruncated |= _search.IsPartial;
+        if (_search.IsDone)
+            (_shard, _search) = (_shard + 1, null);
         return true;
     }
 
@@ -69,6 +70,15 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
         _found.Sort(
             cursor.NewestFirst ? static (one, other) => other.CompareTo(one) : static (one, other) => one.CompareTo(other)
         );
+        // A job that has changed during a search may have been found twice.
+        int distinct = 0;
+        for (int i = 0; i < _found.Count; i++)
+        {
+            if (distinct == 0 || _found[distinct - 1] != _found[i])
+                _found[distinct++] = _found[i];
+        }
+
+        CollectionsMarshal.SetCount(_found, distinct);
         if (_found.Count <= MaxResults)
             return;
         _found.RemoveRange(MaxResults, _found.Count - MaxResults);
@@ -81,15 +91,22 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
 
     internal sealed record Step(SearchCriteria Filter, ListedJob After, ListedJob Before, long From, TreeWalk? Tree = null)
     {
+        /// <summary>If set, this search takes the step, and keeps its own position.</summary>
+        public ShardSearch? Search { get; init; }
+
         public static ReadOnlySpan<ListedJob> JobsOf(ReadOutcome read) =>
             MemoryMarshal.Cast<byte, ListedJob>(read.Result.Span[HeaderBytes..]);
 
         public bool Run(JobStore store, PooledBuffer into)
         {
             into.Write(stackalloc byte[HeaderBytes]);
+            long next = 0;
             if (Tree is not null)
                 store.FindInTree(Tree, Filter.Decode(), After, Before, into);
-            long next = Tree is not null ? 0 : store.FindJobs(Filter.Decode(), After, Before, From, into);
+            else if (Search is not null)
+                store.Lists.Search(Search, Filter.Decode(), After, Before, into);
+            else
+                next = store.FindJobs(Filter.Decode(), After, Before, From, into);
             BinaryPrimitives.WriteInt64LittleEndian(into.Patch(0, sizeof(long)), next);
             BinaryPrimitives.WriteInt64LittleEndian(into.Patch(sizeof(long), sizeof(long)), store.JobSlots);
             return true;

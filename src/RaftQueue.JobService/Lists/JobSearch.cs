@@ -32,6 +32,7 @@ internal sealed class JobSearch(Node node) : IDisposable
         SearchCriteria filter,
         IReadOnlyList<ShardId> shards,
         JobListCursor cursor,
+        int limit,
         SearchPace pace,
         CancellationToken cancellationToken
     )
@@ -39,7 +40,7 @@ internal sealed class JobSearch(Node node) : IDisposable
         if (Take<FoundJobs>(KeyOf(filter, cursor with { ScanId = null })) is { } found)
             return found;
         (string, JobListCursor) key = KeyOf(filter, cursor);
-        JobScan scan = Take<JobScan>(key) ?? new JobScan(node, filter, shards, cursor);
+        JobScan scan = Take<JobScan>(key) ?? new JobScan(node, filter, shards, cursor, limit);
         for (bool maySuspend = cursor.ScanId is not null; !scan.IsDone; )
         {
             if (maySuspend && pace.IsPageOver)

@@ -12,6 +12,9 @@ internal struct OperationRecord
     /// <summary>The space of a record in its page.</summary>
     public const int StoredBytes = 136;
 
+    private const byte HasPositionBit = 1;
+    private const byte ScansGroupBit = 2;
+
     public ulong Number;
 
     /// <summary>The sequence of the newest job when the operation was accepted. Later jobs are not affected.</summary>
@@ -60,12 +63,7 @@ internal struct OperationRecord
 
     /// <summary>The tree or list of <see cref="ScannedQueue"/> that is being scanned.</summary>
     public OperationStage Stage;
-
-    /// <summary>
-    /// Whether the bulk operation has started to scan its current list or tree of jobs, so that <see cref="AfterSequence"/> and
-    /// <see cref="Cursor"/> are valid.
-    /// </summary>
-    public bool HasPosition;
+    private byte _scanFlags;
 
     /// <summary>
     /// When the bulk operation scans a time-ordered tree of jobs, the time key of the last job examined. The scan resumes after
@@ -102,6 +100,26 @@ internal struct OperationRecord
     {
         readonly get => _roomPlusOne == 0 ? null : _roomPlusOne - 1;
         set => _roomPlusOne = value is { } bytes ? Math.Max(0, bytes) + 1 : 0;
+    }
+
+    /// <summary>
+    /// Whether the bulk operation has started to scan its current list or tree of jobs, so that <see cref="AfterSequence"/> and
+    /// <see cref="Cursor"/> are valid.
+    /// </summary>
+    public bool HasPosition
+    {
+        readonly get => (_scanFlags & HasPositionBit) != 0;
+        set => _scanFlags = (byte)(value ? _scanFlags | HasPositionBit : _scanFlags & ~HasPositionBit);
+    }
+
+    /// <summary>
+    /// Whether the scan of <see cref="ScannedQueue"/> visits only the filter's group among the jobs that groups track. It is
+    /// decided when that scan begins, because the cluster version and the queue can change during it.
+    /// </summary>
+    public bool ScansGroup
+    {
+        readonly get => (_scanFlags & ScansGroupBit) != 0;
+        set => _scanFlags = (byte)(value ? _scanFlags | ScansGroupBit : _scanFlags & ~ScansGroupBit);
     }
 
     /// <summary>

@@ -30,13 +30,14 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
     public int Step(RunningOperation operation, scoped in JobFilter filter, int pointsLeft)
     {
         ref OperationRecord record = ref operation.Record;
-        if (_queues.InDirectorySlot(record.ScannedQueue) is { } queue)
+        int points = InspectionPoints;
+        if (_queues.InDirectorySlot(record.ScannedQueue) is { } queue && !TryScanKey(operation, queue, filter, ref points))
         {
+            if (record is { Stage: default(OperationStage), HasPosition: false })
+                record.ScansGroup = _state.Gates.ScansKeysAndGroups && JobFinder.CanScanGroup(filter, queue);
             for (; record.Stage <= OperationStages.Last; record.Stage++, record.HasPosition = false)
             {
-                if (
-                    !JobFinder.CanMatch(filter, record.Stage) || !TryAdvance(queue, ref record, filter, pointsLeft, out long slot)
-                )
+                if (!TryAdvance(queue, ref record, filter, pointsLeft, out long slot))
                     continue;
                 if (!MatchesWholeTree(filter, record.Stage))
                     return Inspect(operation, filter, slot);
@@ -48,7 +49,26 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
         (record.Stage, record.HasPosition) = (default, false);
         if (record.ScannedQueue == 0)
             record.Phase = OperationPhase.Processing;
-        return InspectionPoints;
+        return points;
+    }
+
+    /// <summary>
+    /// Inspects the few jobs in the index of the filter's unique key, if no other job can match, and adds the cost. This replaces
+    /// the scan of a queue that has not begun.
+    /// </summary>
+    private bool TryScanKey(RunningOperation operation, QueueState queue, scoped in JobFilter filter, ref int points)
+    {
+        if (filter.UniqueKey.IsEmpty || operation.Record.HasPosition || !_state.Gates.ScansKeysAndGroups)
+            return false;
+        List<long> slots = [];
+        if (
+            _keys.FindIndexed(queue.Page.Value, filter.UniqueKey, slots) is { } omitted
+            && (omitted.MayBeCancellable || operation.Record.Action != BulkAction.Cancel)
+        )
+            return false;
+        foreach (long slot in slots)
+            points += _jobs.Load(slot).Has(JobFlags.Ghost) ? 1 : Inspect(operation, filter, slot);
+        return true;
     }
 
     /// <summary>
@@ -84,6 +104,11 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
         out long slot
     )
     {
+        slot = 0;
+        if (record.ScansGroup && JobFinder.IsInGroups(record.Stage))
+            return TryAdvanceInGroup(queue, ref record, _state.NumberOf(filter.Group), out slot);
+        if (!JobFinder.CanMatch(filter, record.Stage))
+            return false;
         if (!record.HasPosition)
         {
             (record.HasPosition, record.AfterTime, record.AfterSequence) = (true, 0L, 0);
@@ -108,5 +133,20 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
         if (record.Stage == OperationStage.Blocked && _state.Gates.ReturnsRetriesToPlace)
             record.Cursor = slot;
         return hasNext;
+    }
+
+    /// <summary>The holders of the group's slots stand for the retries, and its wait list for all blocked jobs.</summary>
+    private static bool TryAdvanceInGroup(QueueState queue, ref OperationRecord record, long group, out long slot)
+    {
+        slot = 0;
+        TreeEntry at = record.HasPosition ? record.Position : default;
+        if (
+            record.Stage is not (OperationStage.Retries or OperationStage.Blocked)
+            || !queue.Groups.TryNextOf(group, ref at, waits: record.Stage == OperationStage.Blocked)
+        )
+            return false;
+        (record.HasPosition, record.AfterTime, record.AfterSequence, record.Cursor) = (true, at.Major, (ulong)at.Minor, at.Value);
+        slot = at.Value;
+        return true;
     }
 }

@@ -33,6 +33,9 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     /// </summary>
     private const int MaxIndexedAttempts = 2 * MaxIndexedJobs / PagesPerStep;
 
+    /// <summary>A walk reads records in random order, so it pays only if a scan reads this many times more slots.</summary>
+    private const int MinSlotsPerCandidate = 4;
+
     private readonly List<long> _ofKey = [];
     private bool _isKeyKnown; // Whether _ofKey lists every job with the filter's unique key.
 
@@ -41,6 +44,20 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
 
     /// <summary>Returns whether a step of a text search, which began at the given <see cref="TextWork"/>, must end.</summary>
     public bool IsTextStepOver(long workBefore) => TextWork - workBefore >= BytesPerTextStep;
+
+    /// <summary>Returns whether a step, which began at the given number of disk reads, must end.</summary>
+    public bool IsSlow(long coldReadsBefore) => _pages.Counters.ColdReads - coldReadsBefore >= PagesPerStep;
+
+    /// <summary>Returns whether the candidates are too many for one step of <see cref="Find"/>, but few among all jobs.</summary>
+    public bool PrefersWalk(scoped in JobFilter filter)
+    {
+        QueueState? queue = null;
+        if (!filter.Queue.IsEmpty && (queue = _queues.Find(filter.Queue)) is null)
+            return false;
+        var search = new Search { Filter = filter, ColdReads = _pages.Counters.ColdReads };
+        long max = _jobs.Count / MinSlotsPerCandidate;
+        return CountCandidates(search, queue, max) is > MaxIndexedJobs and long count && count <= max;
+    }
 
     /// <summary>Examines the next part of the candidate jobs, and writes a <see cref="ListedJob"/> for each match.</summary>
     /// <remarks>
@@ -68,7 +85,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         };
         if (from > 0)
             return ScanSlots(ref search, queue, from);
-        if (from > -MaxIndexedAttempts && CanUseIndexes(search, queue))
+        if (from > -MaxIndexedAttempts && CountCandidates(search, queue, MaxIndexedJobs) <= MaxIndexedJobs)
         {
             int begin = into.Length;
             search.Filter = filter with { PayloadContains = default, ErrorContains = default };
@@ -158,7 +175,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         return last < _jobs.HighWater ? last : 0;
     }
 
-    private bool IsSlow(scoped in Search search) => _pages.Counters.ColdReads - search.ColdReads >= PagesPerStep;
+    private bool IsSlow(scoped in Search search) => IsSlow(search.ColdReads);
 
     private bool IsOverBudget(scoped in Search search) => search.Examined > MaxIndexedJobs || IsSlow(search);
 
@@ -183,7 +200,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     }
 
     /// <summary>Checks every criterion except <see cref="JobFilter.Queue"/>, which never changes for a job.</summary>
-    private bool Matches(scoped in JobFilter filter, in JobRecord job) =>
+    public bool Matches(scoped in JobFilter filter, in JobRecord job) =>
         filter.Matches(job)
         && (filter.AllowedQueues.IsEmpty || QueuePatterns.Match(filter.AllowedQueues, _queues.At(job.Queue).Name))
         && (!filter.NeedsContent || _state.MatchesDetails(filter, job))
@@ -198,27 +215,29 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         );
 
     /// <summary>
-    /// Estimates whether the search has few enough candidate jobs for <see cref="ScanIndexes"/>, which avoids a scan of all job
-    /// records. Also returns true if the estimate itself reached the limit on disk reads for one search step.
+    /// Estimates the number of jobs that <see cref="ScanIndexes"/> would examine. Stops counting above <paramref name="max"/>,
+    /// and at the limit on disk reads for one search step.
     /// </summary>
-    private bool CanUseIndexes(scoped in Search search, QueueState? queue)
+    private long CountCandidates(scoped in Search search, QueueState? queue, long max)
     {
         JobFilter filter = search.Filter;
         _ofKey.Clear();
         _isKeyKnown =
-            queue is not null && !filter.UniqueKey.IsEmpty && _keys.TryFindAll(queue.Page.Value, filter.UniqueKey, _ofKey);
+            queue is not null
+            && !filter.UniqueKey.IsEmpty
+            && _keys.FindIndexed(queue.Page.Value, filter.UniqueKey, _ofKey) is null;
         if (_isKeyKnown)
-            return true;
+            return _ofKey.Count;
         bool isGroup = CanScanGroup(filter, queue);
         long count = 0;
-        for (int i = 0; i < (queue is null ? _queues.Count : 1) && count <= MaxIndexedJobs && !IsSlow(search); i++)
+        for (int i = 0; i < (queue is null ? _queues.Count : 1) && count <= max && !IsSlow(search); i++)
         {
             for (OperationStage stage = OperationStage.Dependent; stage <= OperationStages.Last; stage++)
                 if (CanMatch(filter, stage) && !(isGroup && IsInGroups(stage)))
                     count += CountOf(queue ?? _queues[i], stage);
         }
 
-        return count <= MaxIndexedJobs;
+        return count;
     }
 
     /// <summary>
@@ -249,7 +268,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     }
 
     /// <summary>Returns whether <see cref="ScanGroup"/> applies. A group does not track its unordered jobs.</summary>
-    private static bool CanScanGroup(scoped in JobFilter filter, QueueState? queue) =>
+    public static bool CanScanGroup(scoped in JobFilter filter, QueueState? queue) =>
         queue is { Record.HasUnorderedGroups: false } && !filter.Group.IsEmpty;
 
     /// <summary>
@@ -270,7 +289,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     /// Returns whether the jobs in <c>stage</c>, one of a queue's per-state lists or trees, are also tracked by their group, so
     /// that <see cref="ScanGroup"/> already finds them.
     /// </summary>
-    private static bool IsInGroups(OperationStage stage) =>
+    public static bool IsInGroups(OperationStage stage) =>
         stage
             is not (
                 OperationStage.Dependent

@@ -86,7 +86,10 @@ public sealed partial class JobStore : IDisposable
         _limitCommands = new LimitCommands(_state);
         _finder = new JobFinder(_state, _states, _views, _readAhead);
         _canRemoveQueue = CanRemoveQueue;
+        Lists = new JobPages(_state, _finder, _views);
     }
+
+    public JobPages Lists { get; }
 
     public ShardId Shard => _state.Shard;
 

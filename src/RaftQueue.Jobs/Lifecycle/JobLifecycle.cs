@@ -396,7 +396,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
             _state.Unlink(slot, job);
         }
 
-        _states.Leave(queue, slot, ref job);
+        _states.Leave(queue, slot, ref job, isRemoved: true);
         _states.PublishRemoval(queue, slot, job);
         _state.Mailboxes.Delete(job);
         if (!job.State.IsFinished())

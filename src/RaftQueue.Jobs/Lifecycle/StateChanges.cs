@@ -33,9 +33,14 @@ internal sealed class StateChanges : JobStorePart
 
     /// <summary>Removes the job from the list or tree, timer and counter of its current state.</summary>
     /// <param name="usesTurn">Whether the job is being leased, which uses its group's turn.</param>
-    public void Leave(QueueState queue, long slot, ref JobRecord job, bool usesTurn = false)
+    /// <param name="isRemoved">Whether the job enters no other state.</param>
+    public void Leave(QueueState queue, long slot, ref JobRecord job, bool usesTurn = false, bool isRemoved = false)
     {
         _operations.BeforeChange(slot, job);
+        if (job.HasLinks && (job.Previous != 0 || !(usesTurn || isRemoved)))
+            _state
+                .UnlinksOf(job.State)
+                .Add(slot, job, new ListMark(_entry.Index.Value, _state.Root.LastSequence, _state.Root.LastFence));
         if (job.State == JobState.Ready)
             Limited.Reservations.Leave(queue, slot, job);
         switch (job.State)
@@ -124,6 +129,10 @@ internal sealed class StateChanges : JobStorePart
         queue.Count(job.State)++;
         _state.Root.CountJobs(job.State, 1);
         _operations.CountArrival(job.Queue);
+        if (_previousState == job.State)
+            _state.Reentries[(int)job.State]++;
+        if (job.Has(JobFlags.HadKey) && _previousState?.IsFinished() == true && !job.State.IsFinished())
+            _keys.IndexRetried(slot, job);
         PublishTransition(queue, slot, job, job.State);
     }
 

@@ -10,6 +10,10 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 internal sealed class ShardState
 {
+    private readonly RecentUnlinks _readyUnlinks;
+    private readonly RecentUnlinks _leasedUnlinks;
+    private readonly RecentUnlinks _otherUnlinks;
+
     private RootPage _root;
 
     public ShardState(PageStore pages, RootPage root)
@@ -30,7 +34,12 @@ internal sealed class ShardState
             () => IsLarge,
             Bytes
         );
-        Keys = new UniqueKeys(new HashIndex(pages, PageNumber.Root, RootPage.UniqueKeysHeader), Jobs);
+        Keys = new UniqueKeys(
+            new HashIndex(pages, PageNumber.Root, RootPage.UniqueKeysHeader),
+            Jobs,
+            () => Gates,
+            () => Entry.Now
+        );
         Idempotency = new IdempotencyKeys(
             new RecordSlab(pages, PageNumber.Root, RootPage.IdempotencyHeader, IdempotencyRecord.RecordSize),
             new HashIndex(pages, PageNumber.Root, RootPage.IdempotencyIndexHeader),
@@ -65,6 +74,9 @@ internal sealed class ShardState
         Text = new TextMatcher(this);
         Shard = new ShardId(root.Shard);
         Events = new RecentEvents(new LogIndex(root.AppliedIndex));
+        _readyUnlinks = new RecentUnlinks(new LogIndex(root.AppliedIndex));
+        _leasedUnlinks = new RecentUnlinks(new LogIndex(root.AppliedIndex));
+        _otherUnlinks = new RecentUnlinks(new LogIndex(root.AppliedIndex));
     }
 
     public ShardId Shard { get; }
@@ -140,6 +152,18 @@ internal sealed class ShardState
     public Statistics.PrefetchedStarts Prefetched { get; } = new();
 
     public RecentEvents Events { get; }
+
+    /// <summary>By state, how often a job has entered the same state again, which is no event. Not replicated.</summary>
+    public long[] Reentries { get; } = new long[JobStates.Count];
+
+    /// <summary>Listings of ready jobs need their items most, and leased jobs add the most, so both are separate.</summary>
+    public RecentUnlinks UnlinksOf(JobState state) =>
+        state switch
+        {
+            JobState.Ready => _readyUnlinks,
+            JobState.Leased => _leasedUnlinks,
+            _ => _otherUnlinks,
+        };
 
     public ReplicatedSettings Settings { get; set; } = new();
 

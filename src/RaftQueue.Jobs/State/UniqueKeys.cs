@@ -5,10 +5,10 @@ namespace RaftQueue.Jobs.State;
 
 /// <summary>
 /// An index from (queue, unique key) to the slot of the job that holds the key, and to the jobs that held it earlier. The key
-/// itself is stored with the job. Only a few former holders are indexed and the rest are just counted, so a frequently reused key
-/// costs no more than any other.
+/// itself is stored with the job. Only the newest former holders are indexed and the rest are just counted, so a frequently
+/// reused key costs no more than any other.
 /// </summary>
-internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
+internal sealed class UniqueKeys(HashIndex index, JobTable jobs, Func<VersionGates> gates, Func<long> nowMs)
 {
     private const int MaxFormerHolders = 16;
 
@@ -16,6 +16,10 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
     // Such entries are matched by hash only, so colliding keys are treated as one.
     private const long FormerHolderBit = 1L << 46;
     private const long OverflowCountBit = 1L << 47; // the value counts former key holders that are not indexed
+
+    // With both bits, the value describes those jobs (see `OmittedHolders`): it has a time, and perhaps this flag.
+    private const long SummaryBits = FormerHolderBit | OverflowCountBit;
+    private const long MayBeCancellableBit = 1L << 45;
 
     private ulong _seed;
 
@@ -49,19 +53,24 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
     public List<long> FormerHolders(uint queue, ReadOnlySpan<byte> key) => Collect(queue, key, FormerHolderBit);
 
     /// <summary>
-    /// Collects the slots of all jobs with this unique key, possibly including hash collisions. Returns false if the list is
-    /// incomplete, because more jobs have had the key than the index records individually.
+    /// Collects the slots of the indexed jobs with this unique key, possibly including hash collisions. Returns what is known
+    /// about the other jobs with the key, or null if there are none.
     /// </summary>
-    public bool TryFindAll(uint queue, ReadOnlySpan<byte> key, List<long> slots)
+    public OmittedHolders? FindIndexed(uint queue, ReadOnlySpan<byte> key, List<long> slots)
     {
-        foreach (long value in index.Find(HashOf(queue, key)))
+        ulong hash = HashOf(queue, key);
+        foreach (long value in index.Find(hash))
         {
-            if (value >= OverflowCountBit)
-                return false;
-            slots.Add(value & ~FormerHolderBit);
+            if (value < OverflowCountBit)
+                slots.Add(value & ~FormerHolderBit);
         }
 
-        return true;
+        return OverflowOf(hash) switch
+        {
+            (Count: 0, _) => null,
+            (_, Summary: 0) => new OmittedHolders(long.MaxValue, MayBeCancellable: true),
+            (_, var summary) => new OmittedHolders(summary & (MayBeCancellableBit - 1), (summary & MayBeCancellableBit) != 0),
+        };
     }
 
     /// <summary>Makes a job the holder of its key. The caller must save the job, as after all methods that change one.</summary>
@@ -89,9 +98,21 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
             former += value is >= FormerHolderBit and < OverflowCountBit ? 1 : 0;
         if (former < MaxFormerHolders)
             index.Add(hash, slot | FormerHolderBit);
+        else if (gates().IndexesNewestKeyHolders)
+            ReplaceOldest(hash, slot, job);
         else
             AdjustOverflowCount(hash, 1);
         job.Set(JobFlags.HadKey);
+    }
+
+    /// <summary>Indexes a finished former holder that will run again, because a bulk cancel by its key must find it.</summary>
+    public void IndexRetried(long slot, JobRecord job)
+    {
+        if (!gates().IndexesNewestKeyHolders)
+            return;
+        ReadOnlySpan<byte> key = jobs.Rare(job).UniqueKey;
+        Forget(slot, ref job, key);
+        Remember(slot, ref job, key);
     }
 
     /// <summary>Undoes <see cref="Remember"/>, if it was called.</summary>
@@ -120,15 +141,64 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
         return [.. slots.OrderBy(slot => jobs.Load(slot).Sequence)];
     }
 
+    /// <summary>Indexes a job in place of the oldest one that nothing can cancel. Without one, the job is only counted.</summary>
+    private void ReplaceOldest(ulong hash, long slot, in JobRecord job)
+    {
+        (long Slot, ulong Sequence, long CreatedAtMs) oldest = (0, ulong.MaxValue, job.CreatedAt);
+        foreach (long value in index.Find(hash))
+        {
+            if (value is < FormerHolderBit or >= OverflowCountBit)
+                continue;
+            if (jobs.Load(value - FormerHolderBit) is { IsCancellable: false } other && other.Sequence < oldest.Sequence)
+                oldest = (value - FormerHolderBit, other.Sequence, other.CreatedAt);
+        }
+
+        if (oldest.Slot != 0)
+        {
+            index.Remove(hash, oldest.Slot | FormerHolderBit);
+            index.Add(hash, slot | FormerHolderBit);
+        }
+
+        (long count, long summary) = OverflowOf(hash);
+        AdjustOverflowCount(hash, 1);
+        // Of the jobs that an earlier cluster version has omitted, it is only known that they exist by now.
+        bool isUnknown = count > 0 && summary == 0;
+        long newestMs = Math.Max(summary & (MayBeCancellableBit - 1), isUnknown ? nowMs() : oldest.CreatedAtMs);
+        long flag = isUnknown || oldest.Slot == 0 ? MayBeCancellableBit : summary & MayBeCancellableBit;
+        if (summary != 0)
+            index.Remove(hash, summary);
+        index.Add(hash, SummaryBits | flag | Math.Min(newestMs, MayBeCancellableBit - 1));
+    }
+
+    /// <summary>Returns the number of former holders that are not indexed, and the value that describes them or 0.</summary>
+    private (long Count, long Summary) OverflowOf(ulong hash)
+    {
+        (long count, long summary) = (0, 0);
+        foreach (long value in index.Find(hash))
+        {
+            if (value >= SummaryBits)
+                summary = value;
+            else if (value >= OverflowCountBit)
+                count = value - OverflowCountBit;
+        }
+
+        return (count, summary);
+    }
+
     private void AdjustOverflowCount(ulong hash, int change)
     {
-        long others = OverflowCountBit;
-        foreach (long value in index.Find(hash))
-            others = Math.Max(others, value);
-        bool isCounted = others == OverflowCountBit || index.Remove(hash, others);
-        others += change;
-        Invariant.That(isCounted && others >= OverflowCountBit, "a former holder of a unique key is either indexed or counted");
-        if (others > OverflowCountBit)
-            index.Add(hash, others);
+        (long count, long summary) = OverflowOf(hash);
+        bool isCounted = count == 0 || index.Remove(hash, OverflowCountBit + count);
+        count += change;
+        Invariant.That(isCounted && count >= 0, "a former holder of a unique key is either indexed or counted");
+        if (count > 0)
+            index.Add(hash, OverflowCountBit + count);
+        else if (summary != 0)
+            index.Remove(hash, summary);
     }
 }
+
+/// <summary>What is known about the former holders of a key that its index only counts.</summary>
+/// <param name="NewestCreatedAtMs">None of them was created later.</param>
+/// <param name="MayBeCancellable">Whether a bulk cancel might apply to one of them.</param>
+internal readonly record struct OmittedHolders(long NewestCreatedAtMs, bool MayBeCancellable);

@@ -112,6 +112,12 @@ public readonly record struct VersionGates(byte ClusterVersion)
     /// <summary>Whether a dependency on a job that has succeeded refers to its result instead of copying it.</summary>
     public bool SharesStoredResults => ClusterVersion >= SafeDefaultsVersion;
 
+    /// <summary>Whether the index of a unique key has its newest former holders instead of its first ones.</summary>
+    public bool IndexesNewestKeyHolders => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether a bulk operation finds the jobs of a unique key or an ordered group through their indexes.</summary>
+    public bool ScansKeysAndGroups => ClusterVersion >= SafeDefaultsVersion;
+
     /// <summary>Whether an entry has set the version.</summary>
     public bool HasVersion => ClusterVersion != ClusterVersions.None;
 

@@ -11,22 +11,28 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>GET /v1/jobs</c>: the matching jobs, oldest first, or newest first with <c>?order=newest</c>.</summary>
+/// <summary><c>GET /v1/jobs</c>: the matching jobs, oldest first, newest first or in the order of their states.</summary>
 internal static class JobListing
 {
     private const char ScanSeparator = '_';
+    private const string InvalidCursor = "Is not a valid cursor for this listing.";
+    private const string LostCursor =
+        "Has expired: its job has changed, and the node has since restarted or applied many changes. Start the listing again.";
 
     public static async Task<Problem?> ListAsync(RequestContext context)
     {
         var query = new QueryParameters(context.Http.Request);
         int limit = query.Limit();
         ReadConsistency consistency = query.Consistency();
-        bool newestFirst = query.OneOf("order", "oldest", "newest") == "newest";
-        JobListCursor after = ReadCursor(query, newestFirst);
+        string order = query.OneOf("order", "oldest", "newest", "state");
+        WalkCursor? walk = order == "state" ? ReadWalkCursor(query) : null;
+        JobListCursor after = walk is null ? ReadCursor(query, newestFirst: order == "newest") : default;
         JobFields? fields = ReadFields(query);
         var criteria = new JobFilterReader(context.Server.Limits, context.Scratch);
         ReadCriteria(query, criteria, JobFilterReader.Names);
         byte[] holdsLimit = ReadHeldLimit(query);
+        if (walk is not null && criteria.Tree is not null)
+            query.Errors.AddAt("?order", "Must be oldest or newest if the filter has a tree.");
         if (query.End() is { } queryError)
             return queryError;
         if (await RequireVersionAsync(context, criteria) is { } tooOld)
@@ -42,12 +48,30 @@ internal static class JobListing
         JobLists lists = context.Services.Lists;
         if (context.MarkRead(await lists.CatchUpAsync(context.Caller, jobQuery, consistency)) is { } undecided)
             return undecided;
-        JobPage? page = await lists.ReadAsync(context.Caller, jobQuery, after, limit, context.Http.RequestAborted);
+        Listed? page;
+        if (walk is { } from)
+        {
+            WalkPage? walked = await lists.WalkAsync(context.Caller, jobQuery, from, limit, context.Http.RequestAborted);
+            if (walked is { IsLost: true })
+            {
+                query.Errors.AddAt("?cursor", LostCursor);
+                return query.End();
+            }
+
+            page = walked is null ? null : new Listed(walked.Parts, walked.Next?.ToString(), Progress: null);
+        }
+        else
+        {
+            JobPage? read = await lists.ReadAsync(context.Caller, jobQuery, after, limit, context.Http.RequestAborted);
+            string? next = read?.Progress is null ? read?.Next?.ToString() : $"{read.Next}{ScanSeparator}{after.ScanId:N}";
+            page = read is null ? null : new Listed(read.Parts, next, read.Progress);
+        }
+
         if (page is null)
             return Outcomes.WithoutState;
         if (looksUpKey && context.Services.IsStray && page.Next is null && page.Parts.All(static part => part.Jobs.IsEmpty))
             return Outcomes.Stray;
-        return await context.WriteAsync(StatusCodes.Status200OK, (context.Caller, page, fields, after.ScanId), TryWrite);
+        return await context.WriteAsync(StatusCodes.Status200OK, (context.Caller, page, fields), TryWrite);
     }
 
     public static void ReadCriteria(QueryParameters query, JobFilterReader criteria, IEnumerable<string> names)
@@ -90,9 +114,9 @@ internal static class JobListing
         return fields;
     }
 
-    private static bool TryWrite(ReplyWriter reply, (Caller Caller, JobPage Page, JobFields? Fields, Guid? ScanId) list)
+    private static bool TryWrite(ReplyWriter reply, (Caller Caller, Listed Page, JobFields? Fields) list)
     {
-        (Caller caller, JobPage page, JobFields? fields, Guid? scanId) = list;
+        (Caller caller, Listed page, JobFields? fields) = list;
         reply.BeginObject();
         reply.BeginArray("jobs"u8);
         foreach ((ShardId shard, ReadOnlyMemory<byte> jobs) in page.Parts)
@@ -108,7 +132,7 @@ internal static class JobListing
 
         reply.EndArray();
         if (page.Next is { } next)
-            reply.Member("next"u8, page.Progress is null ? next.ToString() : $"{next}{ScanSeparator}{scanId:N}");
+            reply.Member("next"u8, next);
         if (page.Progress is { } progress)
             reply.Member("searchedPercent"u8, (long)(100 * progress));
         reply.EndObject();
@@ -127,7 +151,17 @@ internal static class JobListing
                 && (parts.Length == 1 || Guid.TryParseExact(parts[1], "N", out scanId))
             )
         )
-            query.Errors.AddAt("?cursor", "Is not a valid cursor for this listing.");
+            query.Errors.AddAt("?cursor", InvalidCursor);
         return new JobListCursor(position, newestFirst, scanId);
     }
+
+    private static WalkCursor ReadWalkCursor(QueryParameters query)
+    {
+        WalkCursor cursor = default;
+        if (query.Text("cursor") is { } text && !WalkCursor.TryParse(text, out cursor))
+            query.Errors.AddAt("?cursor", InvalidCursor);
+        return cursor;
+    }
+
+    private sealed record Listed(IReadOnlyList<(ShardId Shard, ReadOnlyMemory<byte> Jobs)> Parts, string? Next, double? Progress);
 }

@@ -45,14 +45,14 @@ internal sealed class QueryParameters(HttpRequest request)
     public int Limit() => (int)(Integer("limit", 1, 1000) ?? 100);
 
     /// <summary>
-    /// Reads a query parameter that must equal <c>defaultValue</c> or <c>other</c>, and records an error otherwise. Returns
-    /// <c>defaultValue</c> if the parameter is absent.
+    /// Reads a query parameter that must equal one of the values, and records an error otherwise. Returns the first value if the
+    /// parameter is absent.
     /// </summary>
-    public string OneOf(string name, string defaultValue, string other)
+    public string OneOf(string name, params ReadOnlySpan<string> values)
     {
-        string text = Text(name) ?? defaultValue;
-        if (text != defaultValue && text != other)
-            Errors.AddAt($"?{name}", $"Must be {defaultValue} or {other}.");
+        string text = Text(name) ?? values[0];
+        if (!values.Contains(text))
+            Errors.AddAt($"?{name}", $"Must be {string.Join(", ", values[..^1])} or {values[^1]}.");
         return text;
     }
 

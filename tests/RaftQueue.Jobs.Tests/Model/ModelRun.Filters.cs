@@ -9,6 +9,16 @@ namespace RaftQueue.Jobs.Tests.Model;
 /// <summary>Generates job filters, and compares the listings that they produce with the reference model.</summary>
 public sealed partial class ModelRun
 {
+    private readonly List<OpenListing> _listings = [];
+
+    private void ContinueListings(Choices choices)
+    {
+        JobStore[] stores = [_local.Store, _follower.Store];
+        if (_listings.Count < 2)
+            _listings.Add(new OpenListing(choices.OneIn(2) ? new ModelFilter() : Filter(choices), 1 + choices.Below(3), stores));
+        _listings.RemoveAll(listing => choices.OneIn(2) && listing.ReadPage(choices.Of(stores)));
+    }
+
     private ModelFilter Filter(Choices choices)
     {
         ModelFilter filter = BasicFilter(choices);

@@ -133,6 +133,7 @@ public sealed partial class ModelRun : IDisposable
             Flush();
             if (step.Seed % 5 == 0)
                 List(Filter(new Choices(step.Seed)));
+            ContinueListings(new Choices(step.Seed / 3));
             _now += step.LaterMs;
         }
 

@@ -193,6 +193,7 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData("oldest")]
     [InlineData("newest")]
+    [InlineData("state")]
     [Trait("Category", "Long")]
     public async Task AListingOfAnyLengthCanBePagedToItsEnd(string order)
     {
@@ -210,6 +211,32 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
         }
 
         Assert.Equal(Jobs, listed);
+    }
+
+    [Fact]
+    public async Task EachStateHasItsOwnOrder()
+    {
+        await node.Http.PostAsync(
+            "/v1/queues/own/jobs",
+            """
+            {"jobs":[
+                {"payload":1,"priority":9},{"payload":2,"priority":9},{"payload":3,"type":"t"},{"payload":4,"priority":1},
+                {"payload":5,"delayMs":900000},{"payload":6,"delayMs":600000,"type":"t"}]}
+            """
+        );
+        Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["own"],"maxJobs":2}""");
+        Assert.Equal("1, 2", await ListPayloadsAsync("queue=own&state=leased&order=state"));
+        foreach (JsonNode? job in leased.Json["jobs"]!.AsArray())
+            await node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{job!["lease"]!["token"]}}"}]}""");
+        Assert.Equal("4, 3, 6, 5, 2, 1", await ListPayloadsAsync("queue=own&order=state"));
+        Assert.Equal("3, 6", await ListPayloadsAsync("queue=own&order=state&type=t"));
+        Assert.Equal("5", await ListPayloadsAsync("queue=own&order=state&payloadContains=5"));
+        Assert.Equal("", await ListPayloadsAsync("queue=never-heard-of&order=state"));
+        Reply first = await node.Http.GetReplyAsync("/v1/jobs?queue=own&order=state&limit=3");
+        Assert.Equal("5, 2, 1", await ListPayloadsAsync($"queue=own&order=state&cursor={first.Json["next"]}"));
+        Assert.Equal(400, (await node.Http.GetReplyAsync($"/v1/jobs?queue=own&cursor={first.Json["next"]}")).Status);
+        Assert.Equal(400, (await node.Http.GetReplyAsync("/v1/jobs?order=state&cursor=1.0.1")).Status);
+        Assert.Equal(400, (await node.Http.GetReplyAsync($"/v1/jobs?order=state&tree={first.Json["jobs"]![0]!["id"]}")).Status);
     }
 
     private async Task<string> ListPayloadsAsync(string query)

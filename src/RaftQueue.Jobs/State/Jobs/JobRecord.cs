@@ -164,6 +164,12 @@ internal struct JobRecord
     /// <summary>Whether the job is in <see cref="QueueRecord.Dependent"/>. Any other blocked job waits for its group.</summary>
     public readonly bool IsAwaiting => AwaitsDependencies || AwaitsEvent || AwaitsPredecessor;
 
+    /// <summary>Whether the job is in a linked list. It is also true in a subqueue's backlog, where the next link is 0.</summary>
+    public readonly bool HasLinks =>
+        State == JobState.Ready
+            ? !IsLimited && !Has(JobFlags.Returned)
+            : State == JobState.Leased || IsAwaiting || State.IsFinished();
+
     /// <summary>Whether the job is neither leased, finished nor external.</summary>
     public readonly bool WaitsToRun => State is JobState.Scheduled or JobState.Ready or JobState.Blocked && !AwaitsEvent;
 

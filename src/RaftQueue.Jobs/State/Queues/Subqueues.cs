@@ -50,6 +50,12 @@ internal sealed class Subqueues(PageStore pages, PageNumber queue, int headerOff
     /// <summary>Finds the job that follows <c>after</c>, even if <c>after</c> has since been removed.</summary>
     public bool TryNext(in TreeEntry after, out TreeEntry next) => _jobs.TryNext(after, out next);
 
+    /// <summary>Like <see cref="TryNext"/>, among the jobs that have joined a backlog, in the order of their due times.</summary>
+    public bool TryNextByAge(in TreeEntry after, out TreeEntry next) => _byAge.TryNext(after, out next);
+
+    public bool HasJoinedBacklog(long slot, in JobRecord job) =>
+        _byAge.TryNext(AgeOf(job, slot - 1), out TreeEntry found) && found == AgeOf(job, slot);
+
     public void AddHead(Key key, long turn, long slot) =>
         Invariant.That(_jobs.Insert(EntryOf(key, turn, slot)), "a job is added to its subqueue only once");
 

@@ -19,10 +19,10 @@ public sealed partial class BadDeploymentTests(LocalCluster cluster) : IClassFix
         string old = await _client.FailNewAsync("mail");
         string cancelled = (await _client.EnqueueAsync("mail", new NewJob())).Id;
         await _client.CancelAsync(cancelled);
-        DateTimeOffset deployedAt = (await _client.GetAsync(old))!.FinishedAt!.Value;
+        DateTimeOffset deployedAt = (await _client.GetJobAsync(old))!.FinishedAt!.Value;
         string dead = await _client.FailNewAsync("mail");
         string retrying = await _client.FailNewAsync("mail", dead: false);
-        (await cluster.CommandAsync("queues", "set", "mail", "--dead-letter-queue", "letters")).Ok();
+        await _client.Administration.PutQueueAsync("mail", new QueueSettings { DeadLetterQueue = "letters" });
         await _client.FailNewAsync("mail");
         await Run.UntilAsync("the dead letter arrives", async () =>
             (await _client.Administration.CountJobsAsync(new JobFilter { Queue = "letters" })).Count == 1
@@ -54,7 +54,7 @@ public sealed partial class BadDeploymentTests(LocalCluster cluster) : IClassFix
 
         await Run.UntilAsync("the moved job arrives", async () => await cluster.CountAsync("mail", "ready") == 3);
         Assert.Equal([dead, retrying], (await DrainAsync("mail"))[..^1]);
-        Assert.Equal(JobState.Cancelled, (await _client.GetAsync(cancelled))!.State);
+        Assert.Equal(JobState.Cancelled, (await _client.GetJobAsync(cancelled))!.State);
         Assert.Equal(0, await cluster.CountAsync("mail", "dead"));
     }
 

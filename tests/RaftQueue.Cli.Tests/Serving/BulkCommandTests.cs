@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using RaftQueue.Client;
 using RaftQueue.Client.Leases;
 
@@ -17,6 +18,26 @@ public sealed class BulkCommandTests(LocalCluster cluster) : IClassFixture<Local
         Assert.Contains("--retrying", (await cluster.CommandAsync("jobs", "retry", "outage")).Error, StringComparison.Ordinal);
         Assert.Equal("1 job", (await cluster.CommandAsync("jobs", "retry", "outage", "--retrying")).Ok());
         Assert.Equal(1, await cluster.CountAsync("outage", "ready"));
+    }
+
+    [Fact]
+    public async Task EachPageOfALongCountCanComeFromAnotherNode()
+    {
+        using var client = new RaftQueueClient(cluster.Http(1));
+        var job = new NewJob { Payload = JsonText.Parse($"\"{new string('x', 65_536)}needle\"") };
+        for (int batch = 0; batch < 30; batch++)
+            await client.EnqueueBatchAsync("haystack", [.. Enumerable.Repeat(job, 10)]);
+        using var http = new HttpClient();
+        List<JsonNode> pages = [];
+        for (string? cursor = ""; cursor is not null; cursor = pages[^1]["next"] is { } next ? $"&cursor={next}" : null)
+        {
+            var address = new Uri(cluster.Http(1 + (pages.Count % 3)), $"v1/jobs/count?payloadContains=needle{cursor}");
+            pages.Add(JsonNode.Parse(await http.GetStringAsync(address))!);
+        }
+
+        Assert.InRange(pages.Count, 3, 300);
+        Assert.Equal(300, pages.Sum(page => (int)page["count"]!));
+        Assert.Equal("300", (await cluster.CommandAsync("jobs", "count", "--payload-contains", "needle")).Ok());
     }
 
     [Fact]

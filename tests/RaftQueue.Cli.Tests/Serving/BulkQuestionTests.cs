@@ -36,7 +36,7 @@ public sealed class BulkQuestionTests(LocalCluster cluster) : IClassFixture<Loca
             return "yes";
         });
         Assert.Contains("still matches at least 1 unfinished job", result.Ok(), StringComparison.Ordinal);
-        Assert.Equal(JobState.Cancelled, (await _client.GetAsync(counted))!.State);
+        Assert.Equal(JobState.Cancelled, (await _client.GetJobAsync(counted))!.State);
     }
 
     [Theory]
@@ -58,9 +58,9 @@ public sealed class BulkQuestionTests(LocalCluster cluster) : IClassFixture<Loca
     public async Task ARetryLeavesCancelledJobsAloneAndSaysWhyItSkippedOthers()
     {
         await _client.CancelAsync((await _client.EnqueueAsync("invoices", new NewJob())).Id);
-        await OutputAsync("enqueue invoices 1 --unique k");
+        await OutputAsync("enqueue invoices 1 --unique-key k");
         await _client.FailNextAsync("invoices");
-        await OutputAsync("enqueue invoices 2 --unique k");
+        await OutputAsync("enqueue invoices 2 --unique-key k");
         Assert.Equal("1 dead job in invoices would be retried", await OutputAsync("jobs retry invoices --dry-run"));
         Assert.Equal(
             "0 jobs, 1 skipped\n  1 uniqueConflict: another job holds its unique key",

@@ -65,19 +65,19 @@ internal sealed class JobFilterOptions
         Description = "Only jobs that this schedule created.",
         HelpName = "NAME",
     };
-    private readonly Option<DateTimeOffset?> _createdAfter = Times.PastOption(
+    private readonly Option<DateTimeOffset?> _createdAfter = TimeOption(
         "--created-after",
         "Only jobs that were enqueued after this time (RFC 3339; UTC if there is no offset), or in the last period such as 2h."
     );
-    private readonly Option<DateTimeOffset?> _createdBefore = Times.PastOption(
+    private readonly Option<DateTimeOffset?> _createdBefore = TimeOption(
         "--created-before",
         "Only jobs that were enqueued before this time, or longer ago than a period such as 2h."
     );
-    private readonly Option<DateTimeOffset?> _failedAfter = Times.PastOption(
+    private readonly Option<DateTimeOffset?> _failedAfter = TimeOption(
         "--failed-after",
         "Only dead or retrying jobs that last failed after this time, or in the last period such as 2h."
     );
-    private readonly Option<DateTimeOffset?> _failedBefore = Times.PastOption(
+    private readonly Option<DateTimeOffset?> _failedBefore = TimeOption(
         "--failed-before",
         "Only dead or retrying jobs that last failed before this time, or longer ago than a period such as 2h."
     );
@@ -186,4 +186,23 @@ internal sealed class JobFilterOptions
         void AddTime(Option<DateTimeOffset?> option, Func<DateTimeOffset, JobFilter> narrow) =>
             filter = parsed.GetValue(option) is { } time ? narrow(time) : filter;
     }
+
+    /// <summary>Creates an option whose value is a timestamp, or a duration that stands for the time that long ago.</summary>
+    private static Option<DateTimeOffset?> TimeOption(string name, string description) =>
+        new(name)
+        {
+            Description = description,
+            HelpName = "TIME",
+            CustomParser = static result =>
+            {
+                string text = result.Tokens.Single().Value;
+                DateTimeOffset now = DateTimeOffset.UtcNow;
+                if (Durations.Parse(text) is { } ago && ago < now - DateTimeOffset.UnixEpoch)
+                    return now - ago;
+                if (Times.Parse(text) is { } time)
+                    return time;
+                result.AddError($"\"{text}\" is not a valid time; use a value such as 2030-01-31T14:00Z, or 2h for two hours ago.");
+                return null;
+            },
+        };
 }

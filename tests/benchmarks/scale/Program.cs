@@ -22,6 +22,10 @@ try
     {
         RecoveryRun.Run(options, verdict);
     }
+    else if (options.Lists is { } compared)
+    {
+        new ListComparison(options, compared).Run(verdict);
+    }
     else if (options.Earlier is { } earlier)
     {
         await new DiskComparison(options, earlier).RunAsync(verdict);

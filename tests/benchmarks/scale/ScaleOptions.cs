@@ -27,6 +27,9 @@ internal sealed class ScaleOptions(ParseResult result)
     /// <summary>Gets the executable of an earlier build, if only a <see cref="DiskComparison"/> runs.</summary>
     public string? Earlier => result.GetValue<FileInfo?>("--earlier")?.FullName;
 
+    /// <summary>Gets the executable of an earlier build, if only a <see cref="ListComparison"/> runs.</summary>
+    public string? Lists => result.GetValue<FileInfo?>("--lists")?.FullName;
+
     /// <summary>Gets each node's budget. A comparison has as much for each job as 20 million jobs have by default.</summary>
     public long BudgetMiB =>
         result.GetValue<long?>("--budget")
@@ -63,6 +66,7 @@ internal sealed class ScaleOptions(ParseResult result)
                 .Select(name => new Option<long?>(name)),
             new Option<int?>("--port"),
             new Option<FileInfo?>("--earlier"),
+            new Option<FileInfo?>("--lists"),
             .. "--samples --purge --search --recovery".Split(' ').Select(name => new Option<bool>(name)),
         ];
 }

@@ -11,6 +11,7 @@
 # --recovery only restarts and replaces a node while --rate jobs per second are rescheduled, and checks that no election occurs.
 # --earlier EXECUTABLE only compares with that build on the emulated disk: a restart, rescheduling, a backup, a search and a
 # transfer, with 3 million jobs. It takes four minutes, and needs a quiet machine.
+# --lists EXECUTABLE only compares with that build the CPU time of pages, and of finding and cancelling by key and group.
 # --purge runs only a one-minute measurement: with state five times the budget (16 MiB by default), it checks that a purge raises
 # the p99 of enqueues into another queue at most five times. It needs a quiet machine.
 # --search runs only a one-minute measurement: it checks that a search by payload text through --jobs jobs (at least 100000)
@@ -31,6 +32,7 @@ while [ $# -gt 0 ]; do
     --keep) keep="$2"; shift 2 ;;
     --compare) compare="$2"; shift 2 ;;
     --earlier) options+=("$1" "$(realpath "$2")"); emulates=true; shift 2 ;;
+    --lists) options+=("$1" "$(realpath "$2")"); shift 2 ;;
     --iops) options+=("$1" "$2"); emulates=true; shift 2 ;;
     *) options+=("$1"); shift ;;
   esac
@@ -39,7 +41,7 @@ if [ -n "$keep" ]; then
   mkdir -p "$keep"
   work="$(cd "$keep" && pwd)"
   options+=(--samples)
-  trap 'rm -rf "$work"/{few,large,many,purge,search,recovery,seed,turn}/node? "$work"/build "$work"/program' EXIT
+  trap 'rm -rf "$work"/{few,large,many,purge,search,recovery,seed,turn,lists/*}/node? "$work"/build "$work"/program' EXIT
   exec > >(tee "$work/output.txt")
 else
   work="$(mktemp -d)"

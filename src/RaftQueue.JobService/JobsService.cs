@@ -118,15 +118,19 @@ public sealed class JobsService(Node node, AccessService access)
         return read.Decided && read.Found && JobAccess.ViewOf(read) is var job && caller.MayUse(job.Queue) ? job.State : null;
     }
 
-    /// <summary>Explains a rejected retry. Returns null if the job is gone, or no leader confirms the read.</summary>
-    public async Task<RetryObstacle?> FindRetryObstacleAsync(JobId id, ResultCode code, bool force)
+    /// <summary>
+    /// Explains a rejected retry, without naming a queue that the caller may not use. Returns null if the job cannot be read.
+    /// </summary>
+    public async Task<RetryObstacle?> FindRetryObstacleAsync(Caller caller, JobId id, ResultCode code, bool force)
     {
         RetryObstacle? obstacle = null;
         ReadOutcome read = await node.ReadAsync(id.Shard, ReadConsistency.Linearizable, id, (store, job, _) =>
                 (obstacle = store.Bulk.FindRetryObstacle(job, code, force)) is not null
             )
             .ConfigureAwait(false);
-        return read.Decided ? obstacle : null;
+        if (!read.Decided || obstacle is null || !caller.MayUse(obstacle.Queue))
+            return null;
+        return caller.MayUse(obstacle.MovedToQueue) ? obstacle : obstacle with { MovedToQueue = [], MovedToJob = null };
     }
 
     /// <summary>Cancels a job. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>

@@ -133,7 +133,7 @@ public sealed class OperationService(Node node)
         };
     }
 
-    /// <summary>The reasons add up to <paramref name="skipped"/>, also if the cluster was upgraded during the operation.</summary>
+    /// <summary>The reasons add up to <paramref name="skipped"/>, even after an upgrade during the operation.</summary>
     private static List<(SkipReason, long)>? SumReasons(List<(SkipReason Reason, long Jobs)> recorded, long skipped) =>
         recorded.Count == 0
             ? null

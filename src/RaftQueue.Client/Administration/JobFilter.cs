@@ -67,8 +67,8 @@ public sealed record JobFilter
     }
 
     /// <summary>
-    /// Matches the job with this id, the children of its waits at any depth, and the events that they created. Of the bulk actions, only
-    /// <see cref="BulkAction.Cancel"/> supports it. Once such a cancel is done, none of those jobs is leased again.
+    /// Matches the job with this id, the children of its waits at any depth, and the events that they created. Its only bulk
+    /// action is <see cref="BulkAction.Cancel"/>. Once such a cancel is done, none of those jobs is leased again.
     /// </summary>
     [DisallowNull]
     public string? Tree
@@ -129,7 +129,7 @@ public sealed record JobFilter
         init => field = Criterion(value);
     }
 
-    /// <summary>Matches dead and retrying jobs that last failed after this time. A bulk change needs cluster version 5.</summary>
+    /// <summary>Matches dead and retrying jobs that last failed after this time. Bulk changes need cluster version 5.</summary>
     [DisallowNull]
     public DateTimeOffset? FailedAfter
     {
@@ -137,7 +137,7 @@ public sealed record JobFilter
         init => field = Criterion(value);
     }
 
-    /// <summary>Matches dead and retrying jobs that last failed before this time. A bulk change needs cluster version 5.</summary>
+    /// <summary>Matches dead and retrying jobs that last failed before this time. Bulk changes need cluster version 5.</summary>
     [DisallowNull]
     public DateTimeOffset? FailedBefore
     {

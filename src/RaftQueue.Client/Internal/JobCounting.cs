@@ -1,5 +1,4 @@
 using System.Text.Json;
-using RaftQueue.Client.Administration;
 
 namespace RaftQueue.Client;
 

@@ -37,7 +37,8 @@ public sealed class BulkReads
             return null;
         SkipReason? reason = _commands.ObstacleToRetry(job, code, force);
         JobReference movedTo = _state.Jobs.Rare(job).MovedTo;
-        return new RetryObstacle(job.State, reason, movedTo.Queue.ToArray(), movedTo.Id.Sequence == 0 ? null : movedTo.Id);
+        byte[] queue = _state.Queues.At(job.Queue).Name;
+        return new RetryObstacle(queue, job.State, reason, movedTo.Queue.ToArray(), movedTo.Id.Sequence == 0 ? null : movedTo.Id);
     }
 
     private static long CountByState(QueueState queue, JobState state, bool? isRetrying)

@@ -165,8 +165,8 @@ internal static class JobEndpoints
         );
         if (code is not (ResultCode.WrongState or ResultCode.UniqueConflict))
             return rejection;
-        RetryObstacle? obstacle = await context.Services.Jobs.FindRetryObstacleAsync(id, code, force);
-        return RetryRejections.Explain(context.Caller, code, obstacle);
+        RetryObstacle? obstacle = await context.Services.Jobs.FindRetryObstacleAsync(context.Caller, id, code, force);
+        return RetryRejections.Explain(code, obstacle);
     }
 
     private static async Task<Problem?> ChangeAsync(RequestContext context)

@@ -123,8 +123,10 @@ public sealed class BulkSharingTests : IDisposable
     [Fact]
     public void AFinishedOperationLeavesNoPagesBehind()
     {
-        _shard.EnqueueMany("q", 5_000, new PlainJob { Type = "mail" });
-        _shard.Begin(BulkAction.Delete, new ModelFilter());
+        JobId first = _shard.EnqueueMany("q", 5_000, new PlainJob { Type = "mail" })[0];
+        // This allocates the pages that the records of all operations and their skip reasons share.
+        _shard.Begin(BulkAction.Move, new ModelFilter { Ids = [first] }, to: "q");
+        _shard.FinishOperations();
         long pages = _shard.Replica.Pages.AllocatedPages;
         OperationId move = _shard.Begin(BulkAction.Move, new ModelFilter { Queue = "q", Type = "mail" }, to: "q");
         _shard.FinishOperations();

@@ -98,7 +98,7 @@ public sealed class TreeTests
             string token = node.Token($"'roles':['read','operate'],'queues':['{Local}']");
             Assert.Equal([root, .. children], List(node, $"tree={root}", token));
             Assert.Equal("forbidden", Cancel(node, foreign, token));
-            Assert.Equal("done 3 1", Cancel(node, root, token));
+            Assert.Equal("""done 3 1{"forbidden":1}""", Cancel(node, root, token));
             Assert.Equal("blocked/external", node.State(foreign));
         });
 
@@ -129,7 +129,7 @@ public sealed class TreeTests
         if (reply.Code is { } code)
             return code;
         JsonNode operation = node.Ok($"GET /v1/operations/{reply.Json["operation"]}");
-        return $"{operation["state"]} {operation["changed"]} {operation["skipped"]}";
+        return $"{operation["state"]} {operation["changed"]} {operation["skipped"]}{operation["skippedBy"]?.ToJsonString()}";
     }
 
     private static List<string> List(LongJobNode node, string query, string token = VirtualNode.AdminToken)

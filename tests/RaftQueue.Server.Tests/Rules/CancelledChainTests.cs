@@ -60,7 +60,7 @@ public sealed class CancelledChainTests
             string last = Assert.Single(Cancelled(node));
             node.Ok($"POST /v1/jobs/{last}/retry");
             Assert.Equal("blocked/dependency", node.State(last));
-            node.Ok("POST /v1/jobs/bulk", "{'action':'retry','filter':{'queue':'$a'}}");
+            node.Ok("POST /v1/jobs/bulk", "{'action':'retry','filter':{'queue':'$a','state':['dead','cancelled']}}");
             node.Ok($"POST /v1/jobs/{first}/complete");
             Assert.Equal("ready", node.State(last));
         });

@@ -51,7 +51,7 @@ public sealed class RejectedEventTests
 
             // The earlier rejection does not apply to a later failure.
             node.Ok($"DELETE /v1/jobs/{approval}");
-            node.Ok("POST /v1/jobs/bulk", "{'action':'retry','filter':{'queue':'$c'}}");
+            node.Ok("POST /v1/jobs/bulk", "{'action':'retry','filter':{'queue':'$c','state':['dead','cancelled']}}");
             Assert.Equal("blocked/dependency", node.State(chain[1]));
         });
 
@@ -76,7 +76,7 @@ public sealed class RejectedEventTests
         foreach (string queue in Queues)
         {
             node.Ok($"POST /v1/queues/{queue}/redrive");
-            node.Ok("POST /v1/jobs/bulk", $"{{'action':'retry','filter':{{'queue':'{queue}'}}}}");
+            node.Ok("POST /v1/jobs/bulk", $"{{'action':'retry','filter':{{'queue':'{queue}','state':['dead','cancelled']}}}}");
         }
     }
 }

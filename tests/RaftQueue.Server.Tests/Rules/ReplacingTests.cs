@@ -131,7 +131,7 @@ public sealed class ReplacingTests
             SetPayload(node, id, 9_999, patches: false);
             string approval = node.Accepted("release", node.Lease(Own), wait)[0];
             node.Ok("POST /v1/jobs/bulk", "{'all':true,'action':'cancel'}");
-            node.Ok("POST /v1/jobs/bulk", "{'all':true,'action':'retry'}");
+            node.Ok("POST /v1/jobs/bulk", "{'action':'retry','filter':{'state':['dead','cancelled']}}");
             node.Ok($"POST /v1/jobs/{approval}/complete", "{'result':9999}");
             Assert.Equal("succeeded:9999", LongJobNode.Outcomes(node.Lease(Own)!));
         });

@@ -61,9 +61,9 @@ public sealed class RetryingTests
             }
 
             Bulk(node, "'action':'cancel','all':true");
-            Bulk(node, "'action':'retry','filter':{'type':'parent'}");
+            Bulk(node, "'action':'retry','filter':{'type':'parent','state':['dead','cancelled']}");
             Assert.Null(node.Lease(Own));
-            Bulk(node, "'action':'retry','all':true");
+            Bulk(node, "'action':'retry','filter':{'state':['dead','cancelled']}");
             foreach (JsonArray jobs in (JsonArray[])[LeaseAll(queue), LeaseAll(queue)])
             {
                 string acks = string.Join(',', jobs.Select(job => $"{{'token':'{job!["lease"]!["token"]}','result':1}}"));

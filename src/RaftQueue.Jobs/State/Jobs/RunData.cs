@@ -129,7 +129,7 @@ internal sealed class RunData(BlobStore blobs)
         return CountedAttempts(job) - (hasFailed ? 0U : 1U);
     }
 
-    /// <summary>Returns when a dead or retrying job last failed. A dead job failed when it died, even without an attempt.</summary>
+    /// <summary>Returns when a dead or retrying job last failed. A dead job failed when it died, whatever the cause.</summary>
     public long? FailedAt(in JobRecord job)
     {
         if (job.State == JobState.Dead)

@@ -201,7 +201,9 @@ internal sealed class JobFilterOptions
                     return now - ago;
                 if (Times.Parse(text) is { } time)
                     return time;
-                result.AddError($"\"{text}\" is not a valid time; use a value such as 2030-01-31T14:00Z, or 2h for two hours ago.");
+                result.AddError(
+                    $"\"{text}\" is not a valid time; use a value such as 2030-01-31T14:00Z, or 2h for two hours ago."
+                );
                 return null;
             },
         };

@@ -131,7 +131,7 @@ internal sealed class StateChanges : JobStorePart
         _operations.CountArrival(job.Queue);
         if (_previousState == job.State)
             _state.Reentries[(int)job.State]++;
-        if (job.Has(JobFlags.HadKey) && _previousState?.IsFinished() == true && !job.State.IsFinished())
+        if (job.Has(JobFlags.HadKey) && _previousState?.IsFinished() == true && job.IsCancellable)
             _keys.IndexRetried(slot, job);
         PublishTransition(queue, slot, job, job.State);
     }

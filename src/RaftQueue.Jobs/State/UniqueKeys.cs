@@ -105,7 +105,7 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs, Func<VersionGat
         job.Set(JobFlags.HadKey);
     }
 
-    /// <summary>Indexes a finished former holder that will run again, because a bulk cancel by its key must find it.</summary>
+    /// <summary>Indexes a former holder that can be cancelled again, because a bulk cancel by its key must find it.</summary>
     public void IndexRetried(long slot, JobRecord job)
     {
         if (!gates().IndexesNewestKeyHolders)

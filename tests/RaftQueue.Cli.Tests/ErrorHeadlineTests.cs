@@ -1,4 +1,4 @@
-using RaftQueue.Work;
+using RaftQueue.JobService;
 
 namespace RaftQueue.Cli.Tests;
 

@@ -84,23 +84,25 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
     private static partial Regex EndOfCauses();
 
     /// <summary>
-    /// Returns the most informative line of an error: the last line of a Python traceback, the innermost .NET exception, or else
-    /// the first line. Keep it in sync with the dashboard's format.js.
+    /// Returns the most informative line of an error, which is the innermost exception in .NET. Keep it in sync with the
+    /// dashboard's format.js.
     /// </summary>
     private static string Headline(string error)
     {
-        string[] lines = error.Trim().Split('\n');
-        if (lines[0].StartsWith("Traceback", StringComparison.Ordinal))
-            return lines[^1].Trim();
-        string? cause = lines
-            .TakeWhile(line => !EndOfCauses().IsMatch(line))
-            .LastOrDefault(line => line.StartsWith(CausePrefix, StringComparison.Ordinal));
-        return (cause?[CausePrefix.Length..] ?? lines[0]).Trim();
+        string? cause = !error.Contains(CausePrefix, StringComparison.Ordinal)
+            ? null
+            : error
+                .Trim()
+                .Split('\n')
+                .TakeWhile(line => !EndOfCauses().IsMatch(line))
+                .LastOrDefault(line => line.StartsWith(CausePrefix, StringComparison.Ordinal));
+        return cause?[CausePrefix.Length..].Trim() ?? ErrorHeadline.Of(error);
     }
 
     private sealed class Tally(string text)
     {
         private readonly Dictionary<(string, JobReason), DeadReason> _reasons = [];
+        private readonly string[] _literals = text.Split('#');
 
         public IEnumerable<DeadReason> Reasons => _reasons.Values;
 
@@ -121,10 +123,13 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
         private void Add(ShardId shard, scoped in JobView job)
         {
             string error = Encoding.UTF8.GetString(job.Error);
-            if (!Matches(error))
+            if (!_literals.All(literal => Contains(error, literal)))
+                return;
+            string line = WithoutIds(Headline(error));
+            // Replacing the ids of a whole stack trace is expensive, so it comes last, and only if the literal parts match.
+            if (!Contains(line, text) && !Contains(error, text) && !Contains(WithoutIds(error), text))
                 return;
             Count++;
-            string line = WithoutIds(Headline(error));
             (string, JobReason) key = (line, line.Length > 0 ? JobReason.None : job.Reason);
             if (!_reasons.TryGetValue(key, out DeadReason? reason))
             {
@@ -140,12 +145,6 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
             reason.LastJob = new JobId(job.Sequence, shard, job.Slot);
         }
 
-        /// <summary>
-        /// Returns whether the error contains the search text, either literally or after its ids and numbers are replaced by
-        /// <c>#</c>.
-        /// </summary>
-        private bool Matches(string error) =>
-            error.Contains(text, StringComparison.OrdinalIgnoreCase)
-            || WithoutIds(error).Contains(text, StringComparison.OrdinalIgnoreCase);
+        private static bool Contains(string error, string part) => error.Contains(part, StringComparison.OrdinalIgnoreCase);
     }
 }

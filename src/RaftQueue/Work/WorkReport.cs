@@ -67,7 +67,7 @@ internal sealed class WorkReport(bool json)
                 $"{running.Job.Id} ",
                 word,
                 word == "succeeded" ? ConsoleColor.Green : ConsoleColor.Red,
-                error is null ? "" : ": " + ErrorHeadline.Of(error)
+                error is null ? "" : ": " + JobService.ErrorHeadline.Of(error)
             );
     }
 }

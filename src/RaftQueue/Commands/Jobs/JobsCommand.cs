@@ -4,7 +4,6 @@ using System.Text.Json;
 using RaftQueue.Client;
 using RaftQueue.Client.Administration;
 using RaftQueue.Output;
-using RaftQueue.Work;
 
 namespace RaftQueue.Commands;
 
@@ -302,7 +301,7 @@ internal sealed class JobsCommand
             && job is { State: JobState.Leased or JobState.Succeeded } or { Reason: "attempts" or "nacked" }
                 ? Durations.Approximate(duration)
                 : "",
-            ErrorHeadline.Of(job.Error ?? "")
+            JobService.ErrorHeadline.Of(job.Error ?? "")
         );
     }
 }

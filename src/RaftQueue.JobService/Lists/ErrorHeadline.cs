@@ -1,9 +1,12 @@
 using System.Text.RegularExpressions;
 
-namespace RaftQueue.Work;
+namespace RaftQueue.JobService;
 
-/// <summary>Finds the most informative line of an error, which can also be the end of a command's standard error.</summary>
-internal static partial class ErrorHeadline
+/// <summary>
+/// Finds the most informative line of an error, which can also be the end of a command's standard error. Keep it in sync with
+/// the dashboard's format.js.
+/// </summary>
+public static partial class ErrorHeadline
 {
     private const RegexOptions Options = RegexOptions.ExplicitCapture | RegexOptions.IgnorePatternWhitespace;
     private const int MatchTimeoutMs = 10_000;
@@ -24,7 +27,7 @@ internal static partial class ErrorHeadline
 
     [GeneratedRegex(
         """
-            ^\s+at\s                                        # .NET, Java, JavaScript
+            ^\s+at\s | ^\s--->\s                            # .NET, Java, JavaScript
             | ^\s+from\s.+:\d+:in\s | ^\S+:\d+:in\s[`'][^']*'$  # Ruby
             | ^\s+File\s".+",\sline\s\d+                    # Python
             | ^goroutine\s\d+\s | ^in\s\S+\.go:\d+          # Go

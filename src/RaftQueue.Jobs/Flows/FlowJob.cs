@@ -11,5 +11,6 @@ public sealed record FlowJob(
     JobReason Reason,
     JobId? Parent,
     IReadOnlyList<JobId> DependsOn,
-    JobId? Copy
+    JobId? Copy,
+    bool AwaitsMessage
 );

@@ -133,7 +133,8 @@ public sealed class FlowWalk
             job.State is JobState.Dead or JobState.Cancelled ? job.Reason : JobReason.None,
             rare.Parent,
             dependsOn,
-            rare.MovedTo.IsNone ? null : rare.MovedTo.Id
+            rare.MovedTo.IsNone ? null : rare.MovedTo.Id,
+            job.State == JobState.Scheduled && state.Mailboxes.Find(job)?.Awaited is not null
         );
         return dependsOn.Length;
     }

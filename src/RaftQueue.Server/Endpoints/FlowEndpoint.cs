@@ -46,5 +46,6 @@ internal static class FlowEndpoint
             ["parent"] = job.Parent?.ToString(),
             ["dependsOn"] = job.DependsOn.Count == 0 ? null : job.DependsOn.ToJsonArray(static id => id.ToString()),
             ["copy"] = job.Copy?.ToString(),
+            ["awaitsMessage"] = job.AwaitsMessage ? true : null,
         };
 }

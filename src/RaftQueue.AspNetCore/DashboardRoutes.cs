@@ -24,7 +24,7 @@ internal static class DashboardRoutes
         ("v1/jobs/{resource}/dependencies", ["GET"]),
         ("v1/jobs/{resource}/flow", ["GET"]),
         ("v1/jobs/{resource}/logs", ["GET"]),
-        ("v1/jobs/{resource}/messages", ["GET"]),
+        ("v1/jobs/{resource}/messages", ["GET", "POST"]),
         ("v1/jobs/{resource}/retry", ["POST"]),
         ("v1/leases/waiting", ["GET"]),
         ("v1/limits", ["GET"]),

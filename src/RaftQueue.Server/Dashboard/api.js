@@ -1,7 +1,9 @@
 // The HTTP client for the node that served the dashboard, and the connection state. All API requests go through this module.
 import { useEffect, useRef, useState } from './lib/preact.js';
+import { hasDraft } from './drafts.js';
 
 const requestTimeoutMs = 10_000;
+const slowReadMs = 1000;
 
 /**
  * A failed request, with the node's error message. `code` is the API's stable error code, `errors` lists the validation errors by
@@ -71,14 +73,19 @@ export async function signOut() {
  */
 export const get = (path, parse) => send('GET', path, { parse });
 
-/** Fetches all items of a list, such as `queues`, following the pagination cursors. */
-export async function getAll(list) {
-  const items = [];
+/** Yields the pages of a request that has a query, following the pagination cursors. */
+export async function* getPages(path) {
   for (let next = ''; next !== undefined;) {
-    const page = await get(`${list}?limit=1000${next && `&cursor=${encodeURIComponent(next)}`}`);
-    items.push(...page[list]);
+    const page = await get(`${path}${next && `&cursor=${encodeURIComponent(next)}`}`);
+    yield page;
     next = page.next;
   }
+}
+
+/** Fetches all items of a list, such as `queues`. */
+export async function getAll(list) {
+  const items = [];
+  for await (const page of getPages(`${list}?limit=1000`)) items.push(...page[list]);
   return items;
 }
 
@@ -127,8 +134,11 @@ async function send(method, path, { body, key, version, token, parse = JSON.pars
     throw new ApiError(0, { title: 'The node did not respond.' });
   }
   setConnection({ unreachableSince: null });
-  // The application's session has ended, and only a navigation can lead to its sign-in page.
-  if (connection.isInApplication && (response.type === 'opaqueredirect' || response.status === 401)) {
+  const isSignedOut = response.type === 'opaqueredirect' || response.status === 401;
+  if (isSignedOut && hasDraft())
+    throw new ApiError(401, { title: 'Your session has ended. To keep your input, sign in again in another tab.' });
+  // Only a navigation can lead to the application's sign-in page.
+  if (isSignedOut && connection.isInApplication) {
     location.reload();
     throw new ApiError(401, { title: 'Your session has ended.' });
   }
@@ -141,40 +151,46 @@ async function send(method, path, { body, key, version, token, parse = JSON.pars
 
 /**
  * A hook that polls `path` every `everyMs` while the tab is visible. If a request fails, `data` keeps its last value. `refresh`
- * polls immediately, and a null path disables polling. `read` performs the request and must be a stable reference.
+ * polls immediately, and a null path disables polling. `read` performs the request and must be a stable reference. With
+ * `stopsIfSlow`, a slow read sets `isStopped`, and only `refresh` reads again.
  */
-export function useLive(path, everyMs = 2000, read = get) {
-  const [state, setState] = useState({ path, data: null, error: null });
+export function useLive(path, everyMs = 2000, read = get, { stopsIfSlow = false } = {}) {
+  const [state, setState] = useState({ path, data: null, error: null, isStopped: false });
   const poll = useRef(() => {});
   useEffect(() => {
     let timer = 0;
     let newest = 0;
+    let isStopped = false;
     poll.current = async () => {
       clearTimeout(timer);
       const own = ++newest; // used to discard stale responses to superseded requests
       if (path === null) return;
       const start = Date.now();
+      isStopped = false;
       try {
         const data = document.hidden ? undefined : await read(path);
-        if (own === newest && data !== undefined) setState({ path, data, error: null });
+        if (own !== newest) return;
+        isStopped = stopsIfSlow && Date.now() - start > slowReadMs;
+        if (data !== undefined) setState({ path, data, error: null, isStopped });
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
-        if (own === newest) setState((before) => ({ path, data: before.path === path ? before.data : null, error }));
+        if (own === newest) setState((before) => ({ path, data: before.path === path ? before.data : null, error, isStopped }));
       }
-      if (own !== newest) return;
+      if (own !== newest || isStopped) return;
       timer = setTimeout(poll.current, Math.max(everyMs, 3 * (Date.now() - start))); // back off if the query is expensive
     };
+    const resume = () => isStopped || poll.current();
     poll.current();
-    const stopWatching = watchConnection(() => poll.current());
-    document.addEventListener('visibilitychange', poll.current);
+    const stopWatching = watchConnection(resume);
+    document.addEventListener('visibilitychange', resume);
     return () => {
       newest++;
       clearTimeout(timer);
       stopWatching();
-      document.removeEventListener('visibilitychange', poll.current);
+      document.removeEventListener('visibilitychange', resume);
     };
   }, [path, everyMs, read]);
-  const { data, error } = state.path === path ? state : { data: null, error: null };
+  const { data, error, isStopped } = state.path === path ? state : { data: null, error: null, isStopped: false };
   // Connection errors are omitted because the banner above every view already reports them.
-  return { data, error: error?.status === 0 ? null : error, refresh: () => poll.current() };
+  return { data, error: error?.status === 0 ? null : error, isStopped, refresh: () => poll.current() };
 }

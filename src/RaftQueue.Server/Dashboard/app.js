@@ -5,6 +5,7 @@ import { connection, useLive, watchConnection } from './api.js';
 import { Account, Connection, SignIn, Site } from './connection.js';
 import { Empty, Failure, Heading } from './parts.js';
 import { keepSampling } from './samples.js';
+import { ShortIdSearch, isShortId } from './search/short-id.js';
 import { isRestricted, may, readSession, session } from './session.js';
 import { Overview } from './views/overview.js';
 import { Queues } from './views/queues.js';
@@ -19,18 +20,16 @@ import { Cluster } from './views/cluster.js';
 import { Tokens } from './views/tokens.js';
 import { Audit } from './views/audit.js';
 
+function JobsPage({ address: { name, filter }, cluster }) {
+  if (!name) return html`<${Jobs} filter=${filter} cluster=${cluster} />`;
+  return html`<${isShortId(name) ? ShortIdSearch : filter.has('flow') ? Flow : Job} key=${name} id=${name} />`;
+}
+
 /** A view with `isAllowed` needs more than the read role. `requires` describes that permission. */
 const views = [
   { view: 'overview', title: 'Overview', Page: Overview },
   { view: 'queues', title: 'Queues', Page: Queues },
-  {
-    view: 'jobs',
-    title: 'Jobs',
-    Page: ({ address }) =>
-      address.name
-        ? html`<${address.filter.has('flow') ? Flow : Job} key=${address.name} id=${address.name} />`
-        : html`<${Jobs} filter=${address.filter} />`,
-  },
+  { view: 'jobs', title: 'Jobs', Page: JobsPage },
   { view: 'schedules', title: 'Schedules', Page: Schedules },
   { view: 'limits', title: 'Limits', Page: NamedLimits },
   { view: 'quotas', title: 'Quotas', Page: Quotas },
@@ -75,7 +74,7 @@ function App() {
         <${Connection} view=${open.view} cluster=${cluster} />
         ${
           session && allowed.includes(open)
-            ? html`<${open.Page} address=${address} />`
+            ? html`<${open.Page} address=${address} cluster=${cluster} />`
             : html`
           <${Heading} title=${open.title} />
           ${

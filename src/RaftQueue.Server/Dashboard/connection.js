@@ -1,13 +1,15 @@
 // Signing in and out, and the banners shown above every view while the node or the cluster has a problem. If the node fails, the
-// dashboard redirects to another node.
-import { html, useEffect, useReducer, useState } from './lib/preact.js';
+// dashboard redirects to another node that the browser can reach.
+import { html, useEffect, useState } from './lib/preact.js';
 import { to } from './address.js';
 import { ApiError, connection, describeToken, get, signIn, signOut, useLive } from './api.js';
+import { hasDraft } from './drafts.js';
 import { Action, Dialog, Failure, breakable, setTabTitle } from './parts.js';
 import { hasRole, isRestricted, may, session } from './session.js';
 import { troubles } from './troubles.js';
 
 const failoverDelayMs = 3000;
+const probeTimeoutMs = 2000;
 
 export function Connection({ view, cluster }) {
   return html`
@@ -44,34 +46,60 @@ const sameViewAt = (member) => new URL(location.hash || '#/', member.http).href;
 export const ViewAt = ({ cluster, member, children }) =>
   isDirect(cluster) ? html`<a href=${sameViewAt(member)}>${children}</a>` : html`<span>${children}</span>`;
 
-/** Picks the failover target: another member that this node recently reported as reachable, preferably the leader. */
-function successor(cluster) {
-  if (!cluster || !isDirect(cluster)) return null;
+/** The other members to which the browser could fail over, starting with the leader. */
+function successors(cluster) {
+  if (!cluster || !isDirect(cluster)) return [];
   const [{ members, leader }] = cluster.shards;
-  const others = members.filter((member) => member.id !== cluster.nodeId && member.reachable && member.problem !== 'silent');
-  return others.find((member) => member.id === leader) ?? others[0] ?? null;
+  return members
+    .filter((member) => member.id !== cluster.nodeId && member.reachable && !['silent', 'stray'].includes(member.problem))
+    .sort((one, other) => Number(other.id === leader) - Number(one.id === leader));
 }
 
+/** Whether the browser can load a member's dashboard. Its icon is all that the content security policy lets this page request. */
+const responds = (member) =>
+  new Promise((resolve) => {
+    const icon = new Image();
+    icon.onload = () => resolve(true);
+    icon.onerror = () => resolve(false);
+    icon.src = new URL(`assets/icon.svg?${Date.now()}`, member.http).href; // the query bypasses the browser's cache
+    setTimeout(() => resolve(false), probeTimeoutMs);
+  });
+
+/** Whether a redirect would discard something. The field of the job filter is valid only if it has text. */
+const isInUse = () => hasDraft() || document.querySelector('dialog[open], .filter input:valid') !== null;
+
 function UnreachableBanner({ since, cluster }) {
-  const other = successor(cluster);
+  const [other, setOther] = useState(null);
   useEffect(() => {
+    let isShown = true;
     const check = async () => {
       try {
-        await get('cluster'); // the node may have recovered
-      } catch {
-        // Do not redirect while a dialog is open, because the user's input would be lost.
-        if (other && !document.querySelector('dialog[open]')) location.replace(sameViewAt(other));
+        await get('cluster'); // the node may have recovered, which removes the banner
+      } catch (error) {
+        if (!(error instanceof ApiError)) throw error;
+        if (error.status !== 0) return;
+        const candidates = successors(cluster);
+        const found = candidates[(await Promise.all(candidates.map(responds))).indexOf(true)];
+        if (!isShown) return;
+        setOther(found);
+        if (found && !isInUse()) location.replace(sameViewAt(found));
         else timer = setTimeout(check, failoverDelayMs);
       }
     };
     let timer = setTimeout(check, Math.max(0, since + failoverDelayMs - Date.now()));
-    return () => clearTimeout(timer);
-  }, [since, other?.id]);
+    return () => {
+      isShown = false;
+      clearTimeout(timer);
+    };
+  }, [since, cluster]);
+  const link = other && html`<a href=${sameViewAt(other)} target="_blank">node ${other.id}</a>`;
   return html`
     <p class="notice bad" role="alert">${cluster ? `Node ${cluster.nodeId}` : 'This node'} is not responding. ${
-      other
-        ? html`Redirecting to <${ViewAt} cluster=${cluster} member=${other}>node ${other.id}<//>…`
-        : 'The data shown may be out of date. If the node does not recover, open the dashboard on another node.'
+      !other
+        ? 'The data shown may be out of date. Check your network, or open the dashboard on another node.'
+        : isInUse()
+          ? html`This page stays open to keep your input. You can open ${link} in another tab.`
+          : html`Redirecting to ${link}…`
     }</p>`;
 }
 
@@ -116,7 +144,6 @@ export const Account = () =>
 const cannotRead = { message: 'This token does not have the read role, which the dashboard requires. Use another token.' };
 
 export function SignIn() {
-  const [dialogKey, reopenDialog] = useReducer((n) => n + 1, 0); // Escape closes any dialog, so this one must reopen
   const [value, setValue] = useState('');
   const [error, setError] = useState(
     session &&
@@ -135,7 +162,7 @@ export function SignIn() {
     }
   };
   return html`
-    <${Dialog} key=${dialogKey} title="Authentication required" close=${reopenDialog} ignoresBackdrop>
+    <${Dialog} title="Authentication required">
       <form onSubmit=${use} class="sheet">
         <${Failure} error=${error} />
         <label>Token<input type="password" autocomplete="current-password" required value=${value}

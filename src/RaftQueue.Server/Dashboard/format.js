@@ -76,23 +76,42 @@ export const percent = (share) => `${rate(100 * share)}%`;
 
 const causePrefix = ' ---> ';
 const endOfCauses = /^ +--- End of inner|^ ---> System\.(?:Net\.Sockets\.Socket|ComponentModel\.Win32|Timeout)Exception/;
+const anyOf = (...patterns) => new RegExp(patterns.map(({ source }) => source).join('|'));
+const stackFrame = anyOf(
+  /^\s+at\s|^\s--->\s|^\s+from\s.+:\d+:in\s|^\S+:\d+:in\s[`'][^']*'$|^\s+File\s".+",\sline\s\d+/,
+  /^goroutine\s\d+\s|^in\s\S+\.go:\d+|^(PHP\s)?Stack\strace:$|^#0\s|^stack\sbacktrace:$|^note:\srun\swith\s/,
+);
+const exceptionStart =
+  /^([\w.:\\]*(Error|Exception)\b|\w+((::|\.|\\)\w+)+:\s|panic:\s|Unhandled\sexception|(PHP\s)?Fatal\serror)/;
 
 /**
- * Returns the most informative line of an error: the last line of a Python traceback, the innermost .NET exception, or else the
- * first line. Must match DeadReasons.cs.
+ * Returns the exception below a Python traceback or above another stack trace, or else the last line, because an error can also
+ * be the end of a command's standard error. Must match ErrorHeadline.cs.
  */
+function outerLine(error) {
+  const lines = error
+    .split('\n')
+    .map((line) => line.trimEnd())
+    .filter(Boolean);
+  const traceback = lines.lastIndexOf('Traceback (most recent call last):');
+  if (traceback >= 0) return (lines.slice(traceback + 1).find((line) => /^\S/.test(line)) ?? lines.at(-1)).trim();
+  const stack = lines.findIndex((line) => stackFrame.test(line));
+  if (stack <= 0) return lines.at(-1)?.trim() ?? '';
+  return (lines.slice(0, stack).findLast((line) => exceptionStart.test(line)) ?? lines[stack - 1]).trim();
+}
+
+/** Returns the most informative line of an error, which is the innermost exception in .NET. Must match DeadReasons.cs. */
 export function headline(error) {
   const lines = error.trim().split('\n');
-  if (lines[0].startsWith('Traceback')) return lines.at(-1).trim();
   const end = lines.findIndex((line) => endOfCauses.test(line));
   const cause = lines.slice(0, end < 0 ? lines.length : end).findLast((line) => line.startsWith(causePrefix));
-  return (cause?.slice(causePrefix.length) ?? lines[0]).trim();
+  return cause?.slice(causePrefix.length).trim() ?? outerLine(error);
 }
 
 /** Returns the headline, preceded by the outer .NET exception if there is one, because that says what the job was doing. */
 export function errorSummary(error) {
-  const [outer, cause] = [error.trim().split('\n', 1)[0].trim(), headline(error)];
-  return outer === cause || outer.startsWith('Traceback') ? [withShortId(cause)] : [outer, `Caused by ${cause}`];
+  const [outer, cause] = [outerLine(error), headline(error)];
+  return outer === cause ? [withShortId(cause)] : [outer, `Caused by ${cause}`];
 }
 
 /** Must match DeadReasons.cs. The only group matches a status code, which has a label before it or a reason phrase after it. */

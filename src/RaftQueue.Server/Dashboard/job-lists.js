@@ -6,32 +6,57 @@ import { flags } from './job-filter.js';
 /** The number of IDs that one bulk filter may have. */
 export const maxIds = 100;
 const maxPageSize = 1000;
+const maxTextBytes = 256;
 const pollMs = 200;
 
 /** Whether an error contains the text, either literally or after its IDs and numbers are replaced with #. */
-const has = (error, text) => [error, withoutIds(error)].some((one) => one.toLowerCase().includes(text));
+const has = (error, text) => [error, withoutIds(error)].some((one) => one.toLowerCase().includes(text.toLowerCase()));
+
+const truncate = (text) => text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(maxTextBytes)).read);
+
+/** Returns the texts that every error with this failure reason contains, longest first, as values for `errorContains`. */
+export const literalsOf = (reason) =>
+  reason
+    .split('#')
+    .filter((part) => part.trim())
+    .map(truncate)
+    .sort((one, other) => other.length - one.length);
+
+/** Returns the literal part of a reason that is rarest in a sample of the jobs. The longest is often just an exception's type. */
+async function rarestLiteral(query, reason) {
+  const literals = literalsOf(reason);
+  if (literals.length < 2) return literals[0];
+  const sample = new URLSearchParams(query);
+  sample.delete('cursor');
+  sample.set('fields', 'error');
+  const { jobs } = await get(`jobs?${sample}`);
+  const frequency = (literal) => jobs.filter(({ error }) => error?.includes(literal)).length;
+  return literals.toSorted((one, other) => frequency(one) - frequency(other))[0];
+}
 
 /**
  * Returns the first `wanted` jobs that match a filter, with the given `fields`, and `next`, the cursor after them. The cluster
  * may return a short or empty page even if there are more jobs, so this function keeps reading until it has enough jobs or
  * `isEnough(found, { jobs, searchedPercent })` is true. The `error` filter selects a failure reason, in which # replaces IDs and
- * numbers, and is applied here.
+ * numbers. The cluster searches for a part of it, and the rest is compared here.
  *
  * @param {(found: number, progress: { jobs: any[], searchedPercent?: number }) => boolean} isEnough
  */
 export async function readJobs(path, fields, wanted = Infinity, isEnough = () => false) {
   const query = new URLSearchParams(path.split('?')[1]);
-  query.set('fields', fields);
-  const error = query.get('error')?.toLowerCase();
+  const error = query.get('error');
   query.delete('error');
   if (String(query.getAll('state')) === 'retrying') {
     query.delete('state');
     query.set('retrying', 'true');
   }
+  const literal = error && !query.has('errorContains') && (await rarestLiteral(query, error));
+  if (literal) query.set('errorContains', literal);
+  query.set('fields', fields);
   const jobs = [];
   let next, searchedPercent;
   do {
-    query.set('limit', String(error ? Math.min(maxPageSize, 4 * wanted) : Math.min(maxPageSize, wanted - jobs.length)));
+    query.set('limit', String(Math.min(maxPageSize, error && next ? 4 * wanted : wanted - jobs.length)));
     if (next) query.set('cursor', next);
     const page = await get(`jobs?${query}`);
     jobs.push(...page.jobs.filter((job) => !error || has(job.error ?? '', error)));
@@ -60,6 +85,15 @@ export async function waitForOperation(id) {
   }
 }
 
+/** Runs a bulk operation to its end, and returns its counts. `request` has the action and its options. */
+export async function changeJobs(request, filter) {
+  const { operation } = await change('POST', 'jobs/bulk', { ...request, filter });
+  return await waitForOperation(operation);
+}
+
+/** A job that was moved to another queue is cancelled, but only its copy can run. */
+export const canRetry = (job) => (job.state === 'dead' || job.state === 'cancelled') && !job.movedTo;
+
 /** Whether a job is external and was completed with an error, like a rejected approval. Only its own page reopens it. */
 export const isRejected = ({ state, reason }) => state === 'dead' && reason === 'external';
 
@@ -69,7 +103,7 @@ export const isRejected = ({ state, reason }) => state === 'dead' && reason === 
  */
 export async function retry(id) {
   const job = await get(`jobs/${id}`);
-  if ((job.state !== 'dead' && job.state !== 'cancelled') || isRejected(job)) return false;
+  if (!canRetry(job) || isRejected(job)) return false;
   await change('POST', `jobs/${id}/retry`);
   return true;
 }

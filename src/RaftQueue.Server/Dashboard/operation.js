@@ -1,21 +1,48 @@
 // Shows the progress of a bulk operation. The operation continues on the cluster if the dashboard is closed.
 import { html, useEffect, useState } from './lib/preact.js';
 import { useLive } from './api.js';
-import { count, plural } from './format.js';
+import { plural } from './format.js';
 import { readJobs } from './job-lists.js';
 import { Failure } from './parts.js';
 
 const maxCounted = 1000;
-const skipReasons = 'unique key in use, a later version succeeded, completed with an error, being cancelled, or state changed';
+
+/** The keys of an operation's `skippedBy`. */
+const skipReasons = {
+  unknown: 'reason not recorded',
+  noLongerMatches: 'state changed',
+  alreadyCancelling: 'already signaled to stop',
+  moved: 'moved to another queue',
+  external: 'external job',
+  dependencyRejected: 'a dependency was completed with an error',
+  dependencyLost: 'a dependency was removed',
+  superseded: 'a later version has started or succeeded',
+  uniqueConflict: 'unique key in use',
+  cancelledLater: 'cancelled meanwhile',
+  forbidden: 'no access to the queue',
+  stopped: 'the move was stopped',
+  sameQueue: 'already in that queue',
+  noTarget: 'not a dead letter',
+  hasDependencies: 'has dependencies or dependents',
+  hasMessages: 'has or awaits messages',
+  hasVersions: 'must run in order with another version',
+  tooManyQueues: 'the queue cannot be created',
+  quotaExceeded: 'quota exceeded',
+};
+
+/** Returns [reason, number of jobs] for an operation's skipped jobs. Cluster version 4 records no reasons. */
+export const skippedOf = ({ skipped, skippedBy = { unknown: skipped } }) =>
+  Object.entries(skippedBy)
+    .filter(([, jobs]) => jobs > 0)
+    .map(([reason, jobs]) => [skipReasons[reason] ?? reason, jobs]);
+
+/** Returns a sentence for each reason, with a leading space. */
+export const describeSkipped = (operation) =>
+  skippedOf(operation)
+    .map(([reason, jobs]) => ` ${plural(jobs, 'job')} skipped (${reason}).`)
+    .join('');
 
 const readRemaining = (path) => readJobs(path, 'cancelRequested', maxCounted);
-
-/** The confirmation of "Retry now". `jobs` is a phrase such as "12 jobs in mail". */
-export const retryNowQuestion = (jobs) => ({
-  title: `Retry ${jobs} now?`,
-  text: 'The jobs will skip the rest of their backoff. They keep their attempt counts, so fix the cause of the failures first.',
-  yes: 'Retry jobs',
-});
 
 /**
  * `id` is the operation ID that the cluster returned, and `done` is the verb for messages such as "12 jobs deleted". `finished`
@@ -35,14 +62,14 @@ export function Operation({ id, done, remainingPath = null, close, finished }) {
     setEnd(data);
     finished();
   }, [data]);
-  const { matched, changed, skipped } = end ?? data ?? { matched: 0, changed: 0, skipped: 0 };
+  const { matched, changed } = end ?? data ?? { matched: 0, changed: 0 };
   if (error) return html`<${Failure} error=${error} />`;
   return html`
     <div class="notice ${end && missed === 0 ? 'good' : ''} operation" role="status">
       ${
         end
           ? html`<span>${matched === 0 ? 'No matching jobs were found.' : `${plural(changed, 'job')} ${done}.`}
-            ${skipped > 0 && ` ${count(skipped)} skipped: ${skipReasons}.`}
+            ${describeSkipped(end)}
             ${missed > 0 && warning}</span>
           <button type="button" onClick=${close}>Close</button>`
           : html`<span>${plural(changed, 'job')} ${done} so far…</span><progress aria-label="In progress"></progress>`

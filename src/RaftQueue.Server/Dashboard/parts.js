@@ -19,6 +19,9 @@ export const stateName = (state) => (state === 'leased' ? 'running' : state);
 
 export const State = ({ of }) => html`<span class="state ${of}">${stateName(of)}</span>`;
 
+/** The state that is shown for a job. To the cluster, a job that waits for a message is scheduled for its timeout. */
+export const shownState = (job) => (job.state === 'scheduled' && (job.awaitMessage || job.awaitsMessage) ? 'waiting' : job.state);
+
 /** Descriptions of the reasons for which a job can be dead. */
 export const deadReasons = {
   attempts: 'attempts exhausted',
@@ -147,15 +150,29 @@ export function Action({ press, question, kind = 'plain', label, title, disabled
 }
 
 /**
- * A modal dialog. The browser traps the focus, closes the dialog on Escape and then restores the focus. A click outside the
- * dialog also closes it, unless `ignoresBackdrop` is set.
+ * A modal dialog. The browser traps the focus and restores it afterward. Escape or a click outside calls `close`, unless the
+ * dialog is a draft, which it becomes with the user's first input or with `isDraft`. Only its own buttons then close it, and the
+ * same holds without `close`.
  */
-export function Dialog({ title, close, ignoresBackdrop, children }) {
+export function Dialog({ title, close, isDraft = false, children }) {
   const dialog = useRef(null);
+  const isPressedOutside = useRef(false); // a selection that ends outside the dialog also produces a click there
+  const [hasInput, setHasInput] = useState(false);
+  const staysOpen = !close || isDraft || hasInput;
   useEffect(() => dialog.current.showModal(), []);
+  // Browsers let a page prevent only the first Escape.
+  const closed = () => (staysOpen ? dialog.current.showModal() : close());
   return html`
-    <dialog ref=${dialog} aria-label=${title} onClose=${close}
-      onClick=${(event) => event.target === dialog.current && !ignoresBackdrop && close?.()}>
+    <dialog ref=${dialog} aria-label=${title} data-draft=${close && staysOpen ? '' : null} onClose=${closed}
+      onInput=${() => setHasInput(true)} onCancel=${(event) => staysOpen && event.preventDefault()}
+      onPointerDown=${(event) => (isPressedOutside.current = event.target === dialog.current)}
+      onClick=${(event) => event.target === dialog.current && isPressedOutside.current && !staysOpen && close()}>
       <div class="sheet"><h2>${title}</h2>${children}</div>
     </dialog>`;
 }
+
+/** Says that a view has stopped refreshing itself. `live` is the result of `useLive`. */
+export const SlowNotice = ({ live: { isStopped, refresh }, subject }) =>
+  isStopped &&
+  html`<div class="operation search"><span role="status" class="quiet">${subject} was slow to read, so it is not refreshed
+    ${' '}automatically.</span><${Action} press=${refresh} label="Refresh ${subject.toLowerCase()}">Refresh<//></div>`;

@@ -1,7 +1,8 @@
 // Edits a job's payload and optionally runs the job immediately, because a bad payload is the usual cause of a dead job.
 import { html, useEffect, useMemo, useRef, useState } from './lib/preact.js';
+import { jsonOf } from './form-dialog.js';
 import { canonical, compact, pretty } from './json.js';
-import { changeWithMessages, MessageChoice, useMessages } from './resume/messages.js';
+import { changeWithMessages, MessageChoice } from './resume/messages.js';
 import { StartOverDialog } from './resume/state.js';
 
 /** The label of the button that saves and runs the job, by state. A ready job needs no such button. */
@@ -13,18 +14,17 @@ const runs = {
 };
 
 /** `refresh` reloads the job, and `close` reloads it and closes the form. Both are asynchronous. */
-export function PayloadForm({ job, path, refresh, close }) {
-  const [text, setText] = useState(() => pretty(job.payload));
+export function PayloadForm({ job, path, messageCount, refresh, close }) {
+  const [text, setText] = useState(() => pretty(job.payload ?? ''));
   const [version, setVersion] = useState(job.version); // null means the version that is currently displayed
   const [error, setError] = useState(null);
   const [busy, setBusy] = useState(false);
   const [unconfirmed, setUnconfirmed] = useState(null); // the name of the button that was pressed
-  const messageCount = useMessages(path).data?.length ?? 0;
   const [choice, setChoice] = useState('');
   const input = useRef(null);
   useEffect(() => input.current.focus(), []);
   // An unchanged payload is not sent, because cluster version 4 starts the job over even if only whitespace differs.
-  const isNew = useMemo(() => canonical(text) !== canonical(job.payload), [text, job.payload]);
+  const isNew = useMemo(() => canonical(text) !== canonical(job.payload ?? ''), [text, job.payload]);
   const clearsState = isNew && job.resumeState !== undefined;
   const asksForChoice = isNew || job.state === 'succeeded';
 
@@ -60,9 +60,9 @@ export function PayloadForm({ job, path, refresh, close }) {
   const submit = async (event) => {
     event.preventDefault();
     try {
-      JSON.parse(text);
+      jsonOf(text);
     } catch (problem) {
-      return setError(`Invalid JSON: ${problem.message}. Strings must be quoted, as in "hello".`);
+      return setError(problem.message);
     }
     if (!clearsState) return await save(event.submitter.name);
     setVersion(version ?? job.version); // the confirmation does not cover steps that finish later
@@ -71,7 +71,7 @@ export function PayloadForm({ job, path, refresh, close }) {
   const run = runs[job.state];
   const dismiss = () => setUnconfirmed(null);
   return html`
-    <form class="card fields" onSubmit=${submit}>
+    <form class="card fields" data-draft=${isNew ? '' : null} onSubmit=${submit}>
       <div class="field">
         <label for="payload">Payload (JSON)</label>
         <textarea id="payload" ref=${input} rows=${Math.min(24, Math.max(4, text.split('\n').length + 1))} spellcheck=${false}

@@ -1,5 +1,6 @@
 // The permissions of the signed-in token. The dashboard uses them only to hide controls, because the cluster enforces them.
 import { connection, get } from './api.js';
+import { hasDraft } from './drafts.js';
 
 /**
  * The response to GET /v1/session. It is null until the first response, and no view is rendered before that. `token` is absent if
@@ -11,7 +12,7 @@ export let session = null;
 export async function readSession(path) {
   const current = await get(path);
   const identity = ({ token, user, roles, queues, payloads }) => JSON.stringify([token, user, roles, queues, payloads]);
-  if (session && identity(session) !== identity(current)) location.reload();
+  if (session && identity(session) !== identity(current) && !hasDraft()) location.reload();
   session ??= current;
   connection.isInApplication = session.user !== undefined;
   return session;

@@ -97,7 +97,7 @@ const Checkbox = ({ label, hint, checked, disabled, change }) => html`
     onChange=${(event) => change(event.target.checked)} /><span>${label} <small>${hint}</small></span></label>`;
 
 export const SecretDialog = ({ name, secret, close }) => html`
-  <${Dialog} title="Secret for ${name}" close=${close} ignoresBackdrop>
+  <${Dialog} title="Secret for ${name}" close=${close} isDraft>
     <p>Copy the secret now. The cluster stores only its hash and cannot show it again.</p>
     <p class="secret"><${Copyable} text=${secret} label="Copy secret" /></p>
     <div class="buttons"><button type="button" class="main" onClick=${close}>Done</button></div>

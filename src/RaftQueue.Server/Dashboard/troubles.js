@@ -27,6 +27,10 @@ export const nodes = (members) => list.format(members.map((member) => `node ${me
 export const isResponsive = (shard, member) =>
   member.reachable && member.problem !== 'silent' && !(shard.role === 'leader' && member.lagMs > unresponsiveAfterMs);
 
+/** Whether a member is unreachable because it belongs to another cluster. A warning explains that, and no restart helps. */
+export const isForeign = (cluster, member) =>
+  !member.reachable && (cluster.warnings ?? []).some(({ code, node }) => code === 'other_cluster' && node === member.id);
+
 /** Returns { title, advice, bad } for each problem. A problem that affects several shards is listed once. */
 export function troubles(cluster) {
   const found = new Map();
@@ -67,7 +71,7 @@ export function troubles(cluster) {
       const { reason, advice } = describeProblem(member.problem);
       add(`Node ${member.id} is not ready: ${reason}.`, `${advice} Do not stop another node until it has recovered.`);
     }
-    for (const trouble of [...availabilityProblems(shard, scope, here), ...recoveryProblems(shard, here)]) add(...trouble);
+    for (const trouble of [...availabilityProblems(cluster, shard, scope), ...recoveryProblems(shard, here)]) add(...trouble);
   }
   for (const trouble of capacityProblems(cluster)) add(...trouble);
   return [...found.values()];
@@ -81,17 +85,18 @@ function needsOwnNotice(cluster, shard, member) {
   return !(member.problem === 'behind' && member.role === 'learner');
 }
 
-function availabilityProblems(shard, scope, here) {
+function availabilityProblems(cluster, shard, scope) {
   const voters = shard.members.filter((member) => member.role === 'voter');
   const unresponsive = voters.filter((member) => !isResponsive(shard, member));
   const needed = Math.floor(voters.length / 2) + 1;
   const spare = voters.length - unresponsive.length - needed;
-  const start = `Restart ${nodes(unresponsive)}, or restore the network between the nodes.`;
+  const down = unresponsive.filter((member) => !isForeign(cluster, member));
+  const start = down.length > 0 ? `Restart ${nodes(down)}, or restore the network between the nodes. ` : '';
   if (spare < 0) {
     return [
       [
         `Quorum lost: ${nodes(unresponsive)} ${unresponsive.length > 1 ? 'are' : 'is'} not responding.`,
-        `${start} Until ${needed} of ${voters.length} nodes can reach each other, no job can be enqueued, leased or finished. ` +
+        `${start}Until ${needed} of ${voters.length} nodes can reach each other, no job can be enqueued, leased or finished. ` +
           'Acknowledged writes are safe.',
       ],
     ];
@@ -102,11 +107,11 @@ function availabilityProblems(shard, scope, here) {
       `There is no leader for ${scope}.`,
       'An election normally takes about a second. If this persists, check the node logs.',
     ]);
-  if (unresponsive.length > 0) {
+  if (down.length > 0) {
     const healthy = voters.filter((member) => isResponsive(shard, member) && !member.problem).length;
     found.push([
-      `${nodes(unresponsive).replace('n', 'N')} ${unresponsive.length > 1 ? 'are' : 'is'} not responding.`,
-      `${start} Catch-up is automatic. ` +
+      `${nodes(down).replace('n', 'N')} ${down.length > 1 ? 'are' : 'is'} not responding.`,
+      `${start}Catch-up is automatic. ` +
         (healthy < needed
           ? 'Requests may fail, because the healthy nodes are not a majority.'
           : 'The other nodes continue to serve requests' +

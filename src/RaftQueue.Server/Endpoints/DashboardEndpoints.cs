@@ -14,8 +14,9 @@ internal static class DashboardEndpoints
 {
     private const string Prefix = "Dashboard/"; // prefix of the resource names; see the project file
 
+    /// <summary>Before the dashboard fails over, it loads the other node's icon to see whether the browser reaches it.</summary>
     private const string Policy =
-        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' *:*/assets/icon.svg; connect-src 'self'; "
         + "form-action 'none'; base-uri 'none'; frame-ancestors 'none'";
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)

@@ -35,6 +35,23 @@ public sealed class ClusterChangeTests(Chromium chromium) : IDisposable
     }
 
     [Fact]
+    public async Task AHealthyNodeDoesNotAdviseRestartingAStrayOne()
+    {
+        await ServedNode.StartClusterAsync(_nodes);
+        await _nodes[2].StopAsync();
+        using var stray = new ServedNode(3);
+        (stray.Settings["Http"], stray.Settings["Peer"]) = (_nodes[2].Http, _nodes[2].Peer);
+        await ServedNode.StartClusterAsync(stray);
+        await chromium.VisitAsync(new Uri(_nodes[0].Http), "cluster", async page =>
+        {
+            await Expect(page.GetByText("Node 3 belongs to another cluster")).ToBeVisibleAsync();
+            await Expect(page.GetByText("Restart node")).ToHaveCountAsync(0);
+            await Expect(page.Locator(".node.silent .state")).ToHaveTextAsync("in another cluster");
+            await Chromium.SaveScreenshotsAsync(page, "stray");
+        });
+    }
+
+    [Fact]
     public async Task AddedShardsAndAnotherNodesFullDiskAreShown()
     {
         await ServedNode.StartClusterAsync(_nodes[0]);

@@ -137,7 +137,7 @@ public sealed partial class FlowTests
         );
         await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", async page =>
         {
-            await Expect(page.Locator(".timeline")).ToContainTextAsync("awaited a message for");
+            await Expect(page.Locator(".timeline")).ToContainTextAsync("waiting for a message for");
             await SaveAsync(page, "timeline-of-receive");
         });
     }

@@ -83,6 +83,65 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
         });
     }
 
+    [Fact]
+    public Task AnOfflineBrowserStaysOnItsPage() =>
+        chromium.VisitAsync(_cluster.Http(1), "cluster", async page =>
+        {
+            await SignInAsync(page, AdminToken);
+            await Expect(page.GetByText("All nodes are responding.")).ToBeVisibleAsync();
+            await page.Context.SetOfflineAsync(true);
+            await OutlastFailoverAsync(page);
+            await page.Context.SetOfflineAsync(false);
+            await Expect(page.GetByText("All nodes are responding.")).ToBeVisibleAsync();
+        });
+
+    [Fact]
+    public async Task TheDashboardFailsOverToTheNodeThatSurvives()
+    {
+        int leader = await _cluster.LeaderAsync();
+        int[] others = [.. new[] { 1, 2, 3 }.Where(node => node != leader)];
+        await chromium.VisitAsync(_cluster.Http(others[0]), "cluster", async page =>
+        {
+            await SignInAsync(page, AdminToken);
+            await Expect(page.GetByText("All nodes are responding.")).ToBeVisibleAsync();
+            Run.Signal(_cluster.ProcessOf(others[0]), Run.SigKill);
+            Run.Signal(_cluster.ProcessOf(leader), Run.SigKill);
+            await Expect(page).ToHaveURLAsync(new Uri(_cluster.Http(others[1]), "#/cluster").AbsoluteUri);
+            await Expect(page.GetByText("Quorum lost")).ToBeVisibleAsync();
+        });
+    }
+
+    [Fact]
+    public async Task AFailoverWaitsForAnEditedPayload()
+    {
+        string id = (await _cluster.PostAsync("v1/queues/mail/jobs", """{"payload":1}""")).GetProperty("id").GetString()!;
+        await chromium.VisitAsync(_cluster.Http(1), $"jobs/{id}", async page =>
+        {
+            await SignInAsync(page, AdminToken);
+            await page.GetByRole(AriaRole.Button, new() { Name = "Edit" }).ClickAsync();
+            await page.GetByLabel("Payload (JSON)").FillAsync("2");
+            await Expect(page.Locator(".site")).ToContainTextAsync("Cluster");
+            Run.Signal(_cluster.ProcessOf(1), Run.SigKill);
+            await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("This page stays open to keep your input.");
+            await Expect(page.GetByLabel("Payload (JSON)")).ToHaveValueAsync("2");
+            await Chromium.SaveScreenshotsAsync(page, "failover-with-input");
+            await page.GetByRole(AriaRole.Button, new() { Name = "Cancel" }).ClickAsync();
+            await Expect(page).Not.ToHaveURLAsync(new Uri(_cluster.Http(1), $"#/jobs/{id}").AbsoluteUri);
+            await Expect(page.Locator(".facts code")).ToHaveTextAsync(id);
+        });
+    }
+
+    /// <summary>Waits until the dashboard has twice considered a failover, each time trying both other nodes.</summary>
+    private static async Task OutlastFailoverAsync(IPage page)
+    {
+        string address = page.Url;
+        int attempts = 0;
+        page.RequestFailed += (_, request) => attempts += request.ResourceType == "image" ? 1 : 0;
+        await Run.UntilAsync("a failover was considered", () => Task.FromResult(attempts >= 4 || page.Url != address));
+        Assert.Equal(address, page.Url);
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("Check your network");
+    }
+
     /// <summary>Temporarily modifies the cluster's status so that a node reports a stalled disk, and checks the page.</summary>
     private async Task ExpectStalledDiskAsync(IPage page, int node)
     {

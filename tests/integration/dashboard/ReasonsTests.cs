@@ -136,6 +136,48 @@ public sealed class ReasonsTests(Chromium chromium, LocalCluster cluster) : ICla
         Assert.Equal(2, await cluster.CountAsync("searched", "dead"));
     }
 
+    [Fact]
+    public async Task AReasonDisappearsWithItsJobs()
+    {
+        await CreateDeadJobsAsync("vanishing", 2, i => i == 0 ? "Locked" : "Gone");
+        await chromium.VisitAsync(
+            cluster.Http(1),
+            "jobs?state=dead&queue=vanishing",
+            async page =>
+            {
+                await Expect(page.Locator(".reasons a")).ToHaveCountAsync(2);
+                await page.GetByRole(AriaRole.Row).Filter(new() { HasText = "Locked" }).GetByRole(AriaRole.Button).ClickAsync();
+                await Expect(page.Locator(".reasons a")).ToHaveTextAsync(["Gone"]);
+                await page.GetByRole(AriaRole.Button, new() { Name = "Delete all" }).ClickAsync();
+                await page.GetByRole(AriaRole.Button, new() { Name = "Delete jobs" }).ClickAsync();
+                await Expect(page.Locator(".reasons")).ToHaveCountAsync(0);
+            },
+            // Neither the regular refresh nor a slow read may decide the outcome.
+            page =>
+                page.AddInitScriptAsync(
+                    """
+                    const [set, start] = [setTimeout, Date.now()];
+                    window.setTimeout = (callback, ms) => (ms >= 30000 ? 0 : set(callback, ms));
+                    Date.now = () => start;
+                    """
+                )
+        );
+    }
+
+    [Theory]
+    [InlineData("sh", "Connecting…\nUploading\ncurl: access denied\n", "curl: access denied")]
+    [InlineData("python", "Starting\nTraceback (most recent call last):\n  File \"a.py\", line 1\nKeyError: 'x'\n", "KeyError: 'x'")]
+    [InlineData("node", "/app/a.js:1\nthrow e;\n\nTypeError: no name\n    at main (a.js:1:1)\n\nNode.js v20\n", "TypeError: no name")]
+    public async Task ACommandsFailureIsNamedByTheEndOfItsErrors(string queue, string error, string headline)
+    {
+        await CreateDeadJobsAsync(queue, 1, _ => error);
+        await chromium.VisitAsync(cluster.Http(1), $"jobs?state=dead&queue={queue}", async page =>
+        {
+            await Expect(page.Locator(".jobs .error")).ToHaveTextAsync([headline]);
+            await Expect(page.Locator(".reasons a")).ToHaveTextAsync([headline]);
+        });
+    }
+
     private static async Task RetryAsync(IPage page, string reason)
     {
         await page.GetByRole(AriaRole.Button, new() { Name = $"Retry matching: {reason}", Exact = true }).ClickAsync();

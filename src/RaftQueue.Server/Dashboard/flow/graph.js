@@ -3,7 +3,7 @@ import { html, useEffect, useMemo, useRef, useState } from '../lib/preact.js';
 import { Graph, layout } from '../lib/dagre.js';
 import { to } from '../address.js';
 import { count, list, plural, shortId } from '../format.js';
-import { Dialog, State, stateName } from '../parts.js';
+import { Dialog, State, shownState, stateName } from '../parts.js';
 import { JobList, stateCounts } from './parts.js';
 import { fold, hasMoved } from './steps.js';
 
@@ -106,7 +106,7 @@ function Node({ node, isCurrent, open }) {
   const style = { left: `${x - width / 2}px`, top: `${y - height / 2}px`, width: `${width}px`, height: `${height}px` };
   const isFold = jobs.length > 1;
   const mark = failed.length > 0 && html`<strong class="error">${isFold ? `${count(failed.length)} failed` : 'Failed'}</strong>`;
-  const summary = isFold ? stateCounts(jobs) : `${stateName(job.state)} in queue ${job.queue}`;
+  const summary = isFold ? stateCounts(jobs) : `${stateName(shownState(job))} in queue ${job.queue}`;
   const sentence = (start, names) => (names.length > 0 ? ` ${start} ${list(names)}.` : '');
   const title = `${nameOf(node)}: ${summary}.${sentence('After', after)}${sentence('Waits for', awaits)}`;
   const kind = `step${isFold ? ' fold' : ''}${mark ? ' failed' : ''}`;
@@ -117,6 +117,6 @@ function Node({ node, isCurrent, open }) {
         ${' '}<small class="counts">${summary.replaceAll(', ', ',\n')}</small></button>`
       : html`<a class=${kind} href=${to('jobs', job.id)} title=${title} aria-current=${isCurrent ? 'true' : null}>
         <${Type} jobs=${jobs} /> <small class="clip">${shortId(job.id)} in ${job.queue}</small>
-        ${' '}<span><${State} of=${hasMoved(job) ? 'moved' : job.state} /> ${mark}</span></a>`
+        ${' '}<span><${State} of=${hasMoved(job) ? 'moved' : shownState(job)} /> ${mark}</span></a>`
   }</li>`;
 }

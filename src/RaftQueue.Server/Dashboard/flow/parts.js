@@ -4,7 +4,7 @@ import { to } from '../address.js';
 import { useLive } from '../api.js';
 import { count, plural, shortId } from '../format.js';
 import { isRejected, retry } from '../job-lists.js';
-import { Action, Failure, JobLink, State, stateName, states } from '../parts.js';
+import { Action, Failure, JobLink, State, shownState, stateName, states } from '../parts.js';
 import { may } from '../session.js';
 import { awaitedChildren, failedSteps, hasMoved } from './steps.js';
 
@@ -26,8 +26,8 @@ export function useFlowOfJob(id, state) {
 
 /** Counts jobs by state, such as "1 running, 197 succeeded". */
 export function stateCounts(jobs) {
-  const byState = Object.groupBy(jobs, (job) => job.state);
-  return states
+  const byState = Object.groupBy(jobs, shownState);
+  return ['waiting', ...states]
     .filter((state) => byState[state])
     .map((state) => `${count(byState[state].length)} ${stateName(state)}`)
     .join(', ');
@@ -48,7 +48,7 @@ export function relativesOf(job, flow) {
 export const JobList = ({ jobs }) => html`
   <ul class="job-links">${jobs.map(
     (job) => html`
-    <li key=${job.id}><${JobLink} job=${job} /> ${job.state && html`<${State} of=${job.state} />`}
+    <li key=${job.id}><${JobLink} job=${job} /> ${job.state && html`<${State} of=${shownState(job)} />`}
       ${hasMoved(job) && html` <small>moved to another queue</small>`}</li>`,
   )}</ul>`;
 

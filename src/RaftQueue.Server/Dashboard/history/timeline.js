@@ -17,6 +17,13 @@ function hasUnlistedRuns(job) {
   return job.runs > Math.max(0, successes - (job.state === 'succeeded' ? 1 : 0));
 }
 
+/** Says why the attempt count was reset after an attempt. A dead letter inherits the attempts that precede its creation. */
+export function restartCause(job, before, next) {
+  const isInherited = (attempt) => job.origin && Date.parse(attempt?.startedAt) < Date.parse(job.createdAt);
+  if (!isInherited(before)) return 'retried manually';
+  return isInherited(next) ? 'started over' : `moved from ${job.origin.queue}`;
+}
+
 /** Describes the time before an attempt. A job keeps only its latest due time, so earlier backoffs include their waits. */
 function pauseOf(job, before, next, to) {
   const from = Date.parse(before?.endedAt ?? job.createdAt);
@@ -24,7 +31,7 @@ function pauseOf(job, before, next, to) {
   if (next?.attempt > (before?.attempt ?? 0) + 1 || (next && !before && hasUnlistedRuns(job)))
     return whole('idle', 'earlier attempts took');
   if (hasFailed(before) && (next ? next.attempt > 0 && next.attempt <= before.attempt : job.attempt === 0)) {
-    return whole('idle', next ? 'retried manually after' : 'retried manually, not started for');
+    return whole('idle', `${restartCause(job, before, next)}${next ? ' after' : ', not started for'}`);
   }
   if (!next && (job.state === 'blocked' || job.external)) return whole('idle', 'blocked for');
   const idle = job.dependencies?.length > 0 ? 'blocked or not due for' : 'not due for';
@@ -52,7 +59,15 @@ function rowsOf(job, now) {
   });
   if (job.state === 'leased') return rows;
   const end = job.finishedAt ? Date.parse(job.finishedAt) : Math.max(now, Date.parse(job.runAt));
-  const segments = pauseOf(job, job.attempts.at(-1), null, end).filter((each) => each.to > each.from);
+  const last = job.attempts.at(-1);
+  const pause =
+    job.state === 'scheduled' && job.awaitMessage
+      ? [
+          { kind: 'wait', text: 'waiting for a message for', from: Date.parse(last?.endedAt ?? job.createdAt), to: now },
+          { kind: 'idle', text: 'times out in', from: now, to: end },
+        ]
+      : pauseOf(job, last, null, end);
+  const segments = pause.filter((each) => each.to > each.from);
   return segments.length > 0 ? [...rows, { title: job.finishedAt ? 'Until the end' : 'Next', segments }] : rows;
 }
 

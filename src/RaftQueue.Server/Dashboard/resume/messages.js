@@ -1,6 +1,7 @@
-// Shows the message that a job awaits, and the messages that it has.
+// Shows the message that a job awaits, and the messages that it has, and sends messages.
 import { html } from '../lib/preact.js';
 import { change, get, useLive } from '../api.js';
+import { Field, FormButton, jsonOf } from '../form-dialog.js';
 import { dateTime, plural } from '../format.js';
 import { compact, inside } from '../json.js';
 import { Failure, Time } from '../parts.js';
@@ -35,6 +36,28 @@ export function changeWithMessages(method, path, members, choice, version) {
   return change(method, path, `{${all.join(',')}}`, version);
 }
 
+/** A dead job accepts messages, because it may be retried. */
+export function SendMessage({ job, path, refresh }) {
+  const awaited = job.state === 'scheduled' ? job.awaitMessage?.name : undefined;
+  const send = async ({ name, payload, key }) => {
+    const members = [
+      `"name":${JSON.stringify(name)}`,
+      payload.trim() && `"payload":${jsonOf(payload)}`,
+      key && `"key":${JSON.stringify(key)}`,
+    ];
+    await change('POST', `${path}/messages`, `{${members.filter(Boolean).join(',')}}`);
+    await refresh();
+  };
+  return html`
+    <${FormButton} name="Send message" look=${awaited ? 'main' : 'plain'} title="Send a message" yes="Send" submit=${send}
+      isOffered=${!job.external && job.state !== 'succeeded' && job.state !== 'cancelled'}
+      text="The job keeps the message until its handler receives it. A message cannot be taken back.">
+      <${Field} label="Name" name="name" initial=${awaited} required />
+      <${Field} label="Key (optional)" name="key" hint="Only the first message with a key is stored." />
+      <${Field} label="Data (JSON, optional)" name="payload" as="textarea" rows="4" />
+    <//>`;
+}
+
 export const AwaitedMessage = ({ job }) =>
   job.awaitMessage &&
   job.state === 'scheduled' &&
@@ -44,8 +67,8 @@ export const AwaitedMessage = ({ job }) =>
       <p>The job continues when the message arrives. It times out <${Time} at=${job.runAt} />, on ${dateTime(job.runAt)}.</p>
     </section>`;
 
-export function Messages({ path }) {
-  const { data: messages, error } = useMessages(path);
+/** `live` is the result of `useMessages`. */
+export function Messages({ live: { data: messages, error } }) {
   // The view already reports a missing job.
   if (error) return error.status === 404 ? null : html`<${Failure} error=${error} />`;
   if (!messages?.length) return null;

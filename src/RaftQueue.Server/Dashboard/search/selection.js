@@ -2,74 +2,61 @@
 import { html, useState } from '../lib/preact.js';
 import { ApiError, change } from '../api.js';
 import { count, plural } from '../format.js';
-import { isRejected, maxIds, waitForOperation } from '../job-lists.js';
+import { bulkActions } from '../bulk.js';
+import { canRetry, changeJobs, maxIds } from '../job-lists.js';
+import { skippedOf } from '../operation.js';
 import { Action } from '../parts.js';
 
-const skipped = 'skipped (state changed, unique key in use, or a later version succeeded)';
+const skipped = 'skipped (state changed, or gone)';
 
 async function cancel(id) {
   const { state } = await change('DELETE', `jobs/${id}`);
   return state === 'cancelled' ? 'cancelled' : 'signaled to stop';
 }
 
-/** Returns how many of one queue's jobs were changed. The filter names the queue, because a token may be limited to some. */
+/** Returns an outcome for each of one queue's jobs. The filter names the queue, because a token may be limited to some. */
 async function changeInBulk(action, jobs) {
   const state = [...new Set(jobs.map((job) => job.state))]; // the rows of a search may be outdated
   const ids = jobs.map((job) => job.id).toSorted(); // oldest first
-  let changed = 0;
+  const outcomes = [];
   while (ids.length > 0) {
-    const filter = { queue: jobs[0].queue, id: ids.splice(0, maxIds), state };
-    const { operation } = await change('POST', 'jobs/bulk', { action, filter });
-    changed += (await waitForOperation(operation)).changed;
+    const result = await changeJobs({ action }, { queue: jobs[0].queue, id: ids.splice(0, maxIds), state });
+    outcomes.push(...Array(result.changed).fill(bulkActions[action].done));
+    for (const [reason, number] of skippedOf(result)) outcomes.push(...Array(number).fill(`skipped (${reason})`));
   }
-  return changed;
+  return jobs.map((_, index) => outcomes[index] ?? skipped);
 }
 
-/** Only a bulk operation can delete jobs. */
-async function remove(jobs) {
-  const changed = await changeInBulk('delete', jobs);
-  return jobs.map((_, index) => (index < changed ? 'deleted' : 'skipped (state changed, or gone)'));
-}
-
-/** A bulk operation retries the oldest job first, which keeps a group's order, and skips the outdated versions of a job. */
-async function retry(jobs) {
-  const changed = await changeInBulk('retry', jobs);
-  const rejected = jobs.filter(isRejected).length;
-  return jobs.map((_, index) =>
-    index < changed ? 'retried' : index < changed + rejected ? 'skipped (completed with an error)' : skipped,
-  );
-}
-
-/** `run` handles the jobs that have the same `batchBy` field, and returns an outcome for each. */
+/**
+ * `run` handles the jobs that have the same `batchBy` field, and returns an outcome for each. A bulk retry begins with the oldest
+ * job, which keeps a group's order, and skips the outdated versions of a job.
+ */
 const actions = [
   {
-    name: 'Retry',
+    ...bulkActions.retry,
     batchBy: 'queue',
-    appliesTo: ({ state }) => state === 'dead' || state === 'cancelled',
-    run: retry,
-    effect: 'The jobs will run again with their attempt counts reset.',
+    appliesTo: canRetry,
+    run: (jobs) => changeInBulk('retry', jobs),
     others: 'not dead or cancelled',
   },
   {
-    name: 'Cancel',
-    kind: 'danger',
+    ...bulkActions.cancel,
     batchBy: 'id',
     appliesTo: (job) => !job.finishedAt || job.holdsGroup,
     run: async ([{ id }]) => [await cancel(id)],
-    effect: 'Waiting jobs will not run. Running jobs are signaled to stop, but may still finish.',
     effectOnHolders: 'The groups that dead jobs hold will continue without them.',
     others: 'already finished',
   },
   {
-    name: 'Delete',
-    kind: 'danger',
+    ...bulkActions.delete,
     batchBy: 'queue',
     appliesTo: (job) => Boolean(job.finishedAt),
-    run: remove,
-    effect: 'This cannot be undone.',
+    run: (jobs) => changeInBulk('delete', jobs),
     others: 'not finished',
   },
 ];
+
+const whyExcluded = (action, job) => (job.movedTo ? 'moved to another queue' : action.others);
 
 /** Applies an action until a request fails. Returns the outcome of each job, and that failure. */
 async function apply({ run, batchBy }, jobs) {
@@ -103,7 +90,7 @@ export function SelectionBar({ jobs, selection: { ids, setIds, result, setResult
   const selected = jobs.filter((job) => ids.has(job.id));
   const press = (action, affected) => async () => {
     const { outcomes, failure } = await apply(action, affected);
-    outcomes.push(...selected.slice(affected.length).map(() => `skipped (${action.others})`));
+    outcomes.push(...selected.filter((job) => !affected.includes(job)).map((job) => `skipped (${whyExcluded(action, job)})`));
     const counts = [...Map.groupBy(outcomes, String)].map(([outcome, all]) => `${plural(all.length, 'job')} ${outcome}.`);
     const kind = failure ? 'bad' : outcomes.some((outcome) => outcome.startsWith('skipped')) ? '' : 'good';
     setResult({ text: [...counts, failure?.message ?? ''].join(' ').trim(), kind });
@@ -112,17 +99,18 @@ export function SelectionBar({ jobs, selection: { ids, setIds, result, setResult
   };
   const button = (action) => {
     const affected = selected.filter(action.appliesTo);
-    const others = selected.length - affected.length;
-    const effect = [action.effect, affected.some((job) => job.holdsGroup) && action.effectOnHolders].filter(Boolean).join(' ');
+    const others = selected.filter((job) => !affected.includes(job));
+    const reasons = [...new Set(others.map((job) => whyExcluded(action, job)))].join(', or ');
+    const effect = [action.text, affected.some((job) => job.holdsGroup) && action.effectOnHolders].filter(Boolean).join(' ');
     const question = {
-      title: `${action.name} ${plural(affected.length, 'selected job')}?`,
-      text: `${effect}${others > 0 ? ` ${plural(others, 'other selected job')} will be skipped (${action.others}).` : ''}`,
-      yes: `${action.name} jobs`,
+      title: `${action.verb} ${plural(affected.length, 'selected job')}?`,
+      text: `${effect}${reasons ? ` ${plural(others.length, 'other selected job')} will be skipped (${reasons}).` : ''}`,
+      yes: `${action.verb} jobs`,
     };
     return (
       affected.length > 0 &&
-      html`<${Action} key=${action.name} kind=${action.kind} press=${press(action, affected)}
-      question=${question} label="${action.name} selected">${action.name}<//>`
+      html`<${Action} key=${action.verb} kind=${action.kind} press=${press(action, affected)}
+      question=${question} label="${action.verb} selected">${action.verb}<//>`
     );
   };
   return html`

@@ -5,7 +5,7 @@ import { Capacity, capacityProblems } from '../capacity.js';
 import { ViewAt } from '../connection.js';
 import { count, duration } from '../format.js';
 import { Empty, Failure, Heading } from '../parts.js';
-import { describeProblem, isResponsive, troubles } from '../troubles.js';
+import { describeProblem, isForeign, isResponsive, troubles } from '../troubles.js';
 
 export function Cluster() {
   const { data: cluster, error } = useLive('cluster', 1000);
@@ -80,6 +80,7 @@ function Node({ cluster, shard, member, isLost }) {
         : isOwn && shard.role === 'candidate'
           ? 'candidate'
           : 'follower';
+  const absence = isForeign(cluster, member) ? 'in another cluster' : 'not responding';
   const look = isUnresponsive
     ? 'silent'
     : isOwn && shard.inDoubt
@@ -92,7 +93,7 @@ function Node({ cluster, shard, member, isLost }) {
       <span class="disc" aria-hidden="true">${member.id}</span>
       <div>
         <strong>Node ${member.id}</strong> <span
-          class="state ${look}">${{ silent: 'not responding', differs: 'diverged' }[look] ?? role}</span>
+          class="state ${look}">${{ silent: absence, differs: 'diverged' }[look] ?? role}</span>
         <div>${
           isUnresponsive
             ? html`<span class="alarm">${member.lagMs > 0 ? `No response for ${duration(member.lagMs)}` : 'Unreachable'}</span>`

@@ -1,25 +1,26 @@
 // The job details view: the payload, the attempt history and the available actions.
 import { html, useMemo, useState } from '../lib/preact.js';
-import { change, get, useLive } from '../api.js';
+import { get, useLive } from '../api.js';
 import { to } from '../address.js';
-import { JobNotices } from '../attention.js';
+import { JobNotices, QueueOfJob } from '../attention.js';
+import { hasDraft } from '../drafts.js';
 import { CancelTree, mayHaveTree } from '../flow/cancel-tree.js';
 import { FlowSummary, JobLinks, relativesOf, useFlowOfJob } from '../flow/parts.js';
-import { attemptOfLimit, count, dateTime, duration, errorSummary, headline, plural, shortId } from '../format.js';
+import { attemptOfLimit, capital, count, dateTime, duration, errorSummary, headline, plural, shortId } from '../format.js';
 import { Explanation } from '../history/lost-jobs.js';
-import { Timeline } from '../history/timeline.js';
+import { Timeline, restartCause } from '../history/timeline.js';
+import { JobActions } from '../job/actions.js';
 import { JobLog, ReleaseNotice, useJobLog } from '../job-log.js';
 import { parseJob, pretty } from '../json.js';
 import { Operation } from '../operation.js';
-import { Action, Copyable, Failure, Heading, State, Time, deadReasons, breakable } from '../parts.js';
+import { Copyable, Failure, Heading, State, Time, breakable, deadReasons, shownState } from '../parts.js';
 import { PayloadForm } from '../payload-form.js';
 import { ExternalButtons } from '../resume/external.js';
-import { AwaitedMessage, changeWithMessages, MessageChoice, Messages, useMessages } from '../resume/messages.js';
-import { CurrentSleep, earlyRunQuestion } from '../resume/sleep.js';
+import { AwaitedMessage, Messages, SendMessage, useMessages } from '../resume/messages.js';
+import { CurrentSleep } from '../resume/sleep.js';
 import { ResumeState } from '../resume/state.js';
 import { CurrentWait, openWaitOf } from '../resume/waits.js';
-import { isAccessible, may, mayEdit } from '../session.js';
-import { isRejected } from '../job-lists.js';
+import { may, mayEdit } from '../session.js';
 import { WhyWaiting } from '../waiting.js';
 import { CeleryTask } from './celery-task.js';
 import { HangfireCall, describeCall } from './hangfire.js';
@@ -31,6 +32,7 @@ export function Job({ id }) {
   const path = `jobs/${encodeURIComponent(id)}`;
   const { data: job, error, refresh } = useLive(path, 1000, readJob);
   const flow = useFlowOfJob(id, job?.state);
+  const messages = useMessages(path);
   const [editedState, setEditedState] = useState(null);
   const [operation, setOperation] = useState(null);
   const isEditing = editedState !== null;
@@ -39,7 +41,10 @@ export function Job({ id }) {
     await refresh();
     setEditedState(null);
   };
-  const mayComplete = job.external && (may('complete') || may('operate'));
+  const sent = () => Promise.all([refresh(), messages.refresh()]);
+  const isOffered = !error || hasDraft(); // an open form outlasts a failover
+  const mayComplete = isOffered && (may('complete') || may('operate'));
+  const messageCount = messages.data?.length ?? 0;
   const edit =
     mayEdit() &&
     job.state !== 'leased' &&
@@ -54,21 +59,27 @@ export function Job({ id }) {
     ${
       job.payloadHidden
         ? html`<${HiddenPayload} />`
-        : job.payloadBase64 !== undefined
-          ? html`<${Bytes} job=${job} />`
-          : isEditing
-            ? html`<${PayloadForm} job=${job} path=${path} refresh=${refresh} close=${close} />`
+        : isEditing
+          ? html`<${PayloadForm} job=${job} path=${path} messageCount=${messageCount} refresh=${refresh} close=${close} />`
+          : job.payloadBase64 !== undefined
+            ? html`<${Bytes} job=${job}>${edit}<//>`
             : html`<${Content} title="Payload" json=${job.payload}>${edit}<//>`
     }`;
   return html`
     <${Heading} title=${describeCall(job)?.name || (job.type ?? 'Job')}>
-      ${mayComplete && html`<${ExternalButtons} key=${job.id} job=${job} path=${path} refresh=${refresh} />`}
-      ${may('operate') && !error && !isEditing && html`<${Buttons} job=${job} path=${path} refresh=${refresh} />`}
+      ${mayComplete && job.external && html`<${ExternalButtons} job=${job} path=${path} refresh=${refresh} />`}
+      ${mayComplete && html`<${SendMessage} job=${job} path=${path} refresh=${sent} />`}
+      ${
+        may('operate') &&
+        isOffered &&
+        !isEditing &&
+        html`<${JobActions} job=${job} path=${path} flow=${flow.data} messageCount=${messageCount} refresh=${refresh} />`
+      }
       ${may('operate') && !error && mayHaveTree(job, flow.data) && html`<${CancelTree} id=${job.id} started=${setOperation} />`}
     <//>
     ${
       operation &&
-      html`<${Operation} key=${operation} id=${operation} done="cancelled" finished=${refresh}
+      html`<${Operation} key=${operation.id} ...${operation} finished=${refresh}
       close=${() => setOperation(null)} />`
     }
     <${Failure} error=${error} />
@@ -85,7 +96,7 @@ export function Job({ id }) {
       <${Facts} job=${job} flow=${flow.data} />
       <div>
         ${!isDead && payload}
-        <${Messages} path=${path} />
+        <${Messages} live=${messages} />
         <${ResumeState} job=${job} path=${path} refresh=${refresh} />
         ${job.progress && html`<${Content} title="Progress" json=${job.progress} />`}
         ${job.result && job.result !== '""' && html`<${Content} title="Result" json=${job.result} />`}
@@ -138,73 +149,6 @@ function ErrorText({ error, label }) {
     }`;
 }
 
-function effectOfCancel(job) {
-  if (job.state === 'leased') return 'The worker will be signaled to stop, but may still finish the job.';
-  if (job.holdsGroup) return 'The later jobs of its group will run without it.';
-  return `The job will not ${job.external ? 'accept its event' : 'run'} unless you retry it.`;
-}
-
-function Buttons({ job, path, refresh }) {
-  const act = (method, where, body) => async () => {
-    await change(method, where, body);
-    await refresh();
-  };
-  const messageCount = useMessages(path).data?.length ?? 0;
-  const [choice, setChoice] = useState('');
-  const retry = act('POST', `${path}/retry`);
-  const cancel = {
-    title: 'Cancel this job?',
-    text: effectOfCancel(job),
-    yes: 'Cancel job',
-  };
-  const force = {
-    title: 'End this lease now?',
-    text: 'The job will be cancelled and its permits, group and unique key freed, although its worker may still be running it.',
-    yes: 'End lease',
-  };
-  const again = {
-    title: 'Run this job again?',
-    text: job.external
-      ? 'The job has already succeeded. It will wait for another event.'
-      : 'The job has already succeeded. Its side effects will be repeated.',
-    details: html`<${MessageChoice} count=${messageCount} choice=${choice} setChoice=${setChoice} />`,
-    isIncomplete: messageCount > 0 && !choice,
-    dismissed: () => setChoice(''),
-    yes: 'Run again',
-  };
-  const runAgain = async () => {
-    setChoice('');
-    await changeWithMessages('POST', `${path}/retry`, [], choice);
-    await refresh();
-  };
-  const reopen = isRejected(job) && {
-    title: 'Reopen this job?',
-    text: 'The job was completed with an error. It will wait for another event, which may let the jobs that depend on it run.',
-    yes: 'Reopen job',
-  };
-  const runNow = act('PATCH', path, { delayMs: 0 });
-  const early = earlyRunQuestion(job);
-  return html`
-    ${
-      job.state === 'scheduled' &&
-      html`<${Action} key="now" kind=${early ? 'plain' : 'main'} press=${runNow} question=${early}>Run now<//>`
-    }
-    ${
-      (job.state === 'dead' || job.state === 'cancelled') &&
-      html`<${Action} key="retry" kind="main" press=${retry} question=${reopen}>Retry<//>`
-    }
-    ${job.state === 'succeeded' && html`<${Action} key="again" press=${runAgain} question=${again}>Run again<//>`}
-    ${
-      (job.holdsGroup || (!job.finishedAt && !job.cancelRequested)) &&
-      html`<${Action} key="cancel" kind="danger" press=${act('DELETE', path)} question=${cancel}>Cancel<//>`
-    }
-    ${
-      job.state === 'leased' &&
-      job.cancelRequested &&
-      html`<${Action} key="force" kind="danger" press=${act('DELETE', `${path}?force=true`)} question=${force}>End lease<//>`
-    }`;
-}
-
 /** The job's metadata. Fields without a value are omitted. */
 function Facts({ job, flow }) {
   const { lease } = job;
@@ -223,14 +167,14 @@ function Facts({ job, flow }) {
   const ending = job.external && job.reason === 'expired' ? 'timed out' : (deadReasons[job.reason] ?? job.reason);
   const facts = {
     State: html`<${State}
-      of=${job.state} /> ${job.finishedAt && ending}${job.cancelRequested && ' cancel requested'}
+      of=${shownState(job)} /> ${job.finishedAt && ending}${job.cancelRequested && ' cancel requested'}
       ${job.state === 'ready' && html`<${WhyWaiting} queue=${job.queue} limit=${job.limit} />`}
       ${job.state === 'blocked' && `Waiting for ${awaited[job.reason] ?? 'earlier jobs in its group'}.`}`,
     ID: html`<${Copyable} text=${job.id} label="Copy job ID" /> <small>${shortId(job.id)}</small>`,
     Queue: html`<a href=${to('queues', job.queue)}>${job.queue}</a>`,
     Worker: lease && jobs('worker', lease.worker),
     'Lease expires': at(lease?.expiresAt),
-    [job.attempt > 0 ? 'Next attempt' : 'Run at']: job.state === 'scheduled' && at(job.runAt),
+    [job.awaitMessage ? 'Times out' : job.attempt > 0 ? 'Next attempt' : 'Run at']: job.state === 'scheduled' && at(job.runAt),
     Attempts: !job.external && attemptOfLimit(job),
     'Previous runs': job.runs > 0 && job.runs,
     Priority: job.priority > 0 && job.priority,
@@ -248,7 +192,10 @@ function Facts({ job, flow }) {
     'Depends on': links(done),
     Dependents: links(dependents),
     'Follow-ups': links(followUps),
-    Schedule: job.schedule && html`<a href=${to('schedules', job.schedule)}>${job.schedule}</a>`,
+    Schedule:
+      job.schedule &&
+      html`<a href=${to('schedules', job.schedule)}>${job.schedule}</a> <small><a
+        href=${to('jobs', '', { schedule: job.schedule })}>All its jobs</a></small>`,
     'Scheduled for': at(job.scheduledFor),
     'Moved to': job.movedTo && html`<${QueueOfJob} ...${job.movedTo} />`,
     'Moved from': job.origin && html`<${QueueOfJob} ...${job.origin} />`,
@@ -268,8 +215,6 @@ function Facts({ job, flow }) {
     </dl>`;
 }
 
-const QueueOfJob = ({ id, queue }) => (isAccessible(queue) ? html`<a href=${to('jobs', id)}>${queue}</a>` : queue);
-
 const HiddenPayload = () => html`
   <section class="card"><h2>Payload</h2>
     <p class="quiet">The payload, result, resume state, headers, steps and log are hidden${' '}
@@ -284,21 +229,21 @@ function Content({ title, json, children }) {
     aria-label=${title}>${shown}</pre>${children}</section>`;
 }
 
-function Bytes({ job }) {
+function Bytes({ job, children }) {
   const link = `data:application/octet-stream;base64,${job.payloadBase64}`;
   return html`
     <section class="card">
       <h2>Payload <small>${job.contentType}, Base64-encoded</small></h2>
       <pre tabindex="0" aria-label="Payload">${job.payloadBase64}</pre>
-      <a class="button" href=${link} download=${job.id}>Download</a>
+      <div class="buttons"><a class="button" href=${link} download=${job.id}>Download</a>${children}</div>
     </section>`;
 }
 
 /**
- * Detects a manual retry, which resets the attempt count. Released and rescheduled attempts do not count, so their numbers also
- * repeat and must be excluded.
+ * Detects a manual retry or a move, which reset the attempt count. Released and rescheduled attempts do not count, so their
+ * numbers also repeat and must be excluded.
  */
-const isManualRetry = (attempt, before) =>
+const isRestart = (attempt, before) =>
   before && attempt.attempt <= before.attempt && before.outcome !== 'released' && before.outcome !== 'rescheduled';
 
 function Attempts({ job }) {
@@ -311,7 +256,10 @@ function Attempts({ job }) {
           (attempt, index) => html`
         <${Attempt} key=${attempt.startedAt} attempt=${attempt}
           isOpen=${index === job.attempts.length - 1 && job.state !== 'dead' && !awaitsRetry(job)} />
-        ${isManualRetry(attempt, job.attempts[index - 1]) && html`<li class="quiet">Retried manually</li>`}`,
+        ${
+          isRestart(attempt, job.attempts[index - 1]) &&
+          html`<li class="quiet">${capital(restartCause(job, job.attempts[index - 1], attempt))}</li>`
+        }`,
         )
         .reverse()}</ol>
     </section>`;

@@ -1,126 +1,89 @@
 // The job list view, with bulk actions for all jobs that match the filter.
 import { html, useReducer, useState } from '../lib/preact.js';
-import { change, useLive } from '../api.js';
-import { to } from '../address.js';
-import { count, list, plural } from '../format.js';
+import { useLive } from '../api.js';
+import { queryOf, to } from '../address.js';
+import { BulkButton, RetryNow, bulkActions } from '../bulk.js';
+import { effectOnTree } from '../flow/cancel-tree.js';
+import { count, list } from '../format.js';
 import { bulkFilter, readJobs } from '../job-lists.js';
 import { JobTable, shownFields } from '../job-table.js';
-import { Action, Failure, Heading, stateName } from '../parts.js';
+import { Failure, Heading, SlowNotice, stateName } from '../parts.js';
 import { Reasons } from '../reasons.js';
 import { useSample } from '../samples.js';
 import { SearchStatus, isTextSearch, useTextSearch } from '../search/text-search.js';
 import { isRestricted, may } from '../session.js';
-import { JobFilter, countJobs, fitsFlags, read, unknownNames, words } from '../job-filter.js';
-import { Operation, retryNowQuestion } from '../operation.js';
+import { JobFilter } from '../search/filter-form.js';
+import { countJobs, fitsState, needsUpgradeToChange, orderOf, read, unknownNames, words } from '../job-filter.js';
+import { Operation } from '../operation.js';
 
 const pageSize = 50;
 const searchBudgetMs = 1000;
 
-/** The bulk actions, and the job states that each applies to. */
-const changes = [
-  {
-    action: 'retry',
-    name: 'Retry',
-    done: 'retried',
-    states: ['dead', 'cancelled'],
-    effect: 'The jobs will run again with their attempt counts reset.',
-  },
-  {
-    action: 'cancel',
-    name: 'Cancel',
-    done: 'cancelled',
-    kind: 'danger',
-    states: ['ready', 'leased', 'scheduled', 'retrying', 'blocked'],
-    effect: 'Waiting jobs will not run. Running jobs are signaled to stop, but may still finish.',
-  },
-  {
-    action: 'delete',
-    name: 'Delete',
-    done: 'deleted',
-    kind: 'danger',
-    states: ['succeeded', 'dead', 'cancelled'],
-    effect: 'This cannot be undone.',
-  },
-];
-
-/** The only dead jobs that can be cancelled are those that hold their groups. */
-const changesOfHolders = changes.map((one) =>
-  one.action === 'cancel' ? { ...one, states: ['dead'], effect: 'The later jobs of their groups will run without them.' } : one,
-);
+/** The states to which each bulk action applies. */
+const statesOf = {
+  retry: ['dead', 'cancelled'],
+  move: ['ready', 'scheduled', 'retrying', 'blocked', 'dead'],
+  cancel: ['ready', 'leased', 'scheduled', 'retrying', 'blocked'],
+  delete: ['succeeded', 'dead', 'cancelled'],
+};
 
 const search = (path) => {
   const start = Date.now();
   return readJobs(path, shownFields, pageSize, (found) => found > 0 && Date.now() - start > searchBudgetMs);
 };
 
-export function Jobs({ filter: address }) {
+export function Jobs({ filter: address, cluster }) {
   const unknown = unknownNames(address);
-  if (unknown.length === 0) return html`<${JobList} filter=${read(address)} cursor=${address.get('cursor')} />`;
+  if (unknown.length === 0)
+    return html`<${JobList} filter=${read(address)} cursor=${address.get('cursor')} version=${cluster?.clusterVersion} />`;
   return html`
     <${Heading} title="Jobs"><a class="button" href=${to('jobs', '', read(address))}>Remove unknown filters</a><//>
     <${Failure} error=${{ message: `The dashboard cannot filter by ${list(unknown)}.` }} />`;
 }
 
 /** The list and the bulk actions are built from the same `filter`, so that an action changes only jobs that are listed. */
-function JobList({ filter, cursor }) {
-  const parameters = { order: ['newest'], ...filter, cursor: cursor ? [cursor] : [] }; // the API defaults to oldest first
-  const query = new URLSearchParams(Object.entries(parameters).flatMap(([name, values]) => values.map((one) => [name, one])));
-  const path = `jobs?${query}`;
-  const isSearch = isTextSearch(filter);
-  const live = useLive(isSearch ? null : path, 3000, search);
+function JobList({ filter, cursor, version }) {
+  const path = `jobs?${queryOf({ ...filter, order: orderOf(filter), cursor })}`;
+  const isSearch = isTextSearch(filter) || 'error' in filter;
+  const live = useLive(isSearch ? null : path, 3000, search, { stopsIfSlow: true });
   const textSearch = useTextSearch(isSearch ? path : null, shownFields, pageSize);
   const { data, error, refresh } = isSearch ? textSearch : live;
   const sample = useSample();
   const [operation, setOperation] = useState(null);
-  const [changed, redraw] = useReducer((n) => n + 1, 0); // resets the table even while it is hovered
+  const [changes, redraw] = useReducer((n) => n + 1, 0); // resets the table even while it is hovered
   const finished = async () => {
     await refresh();
     redraw();
   };
-  const begin = async ({ action, done }, states) => {
-    const fields = bulkFilter(filter);
-    const { operation: id } = await change('POST', 'jobs/bulk', {
-      action,
-      filter: { ...fields, ...(states[0] === 'retrying' ? { state: undefined, retrying: true } : { state: states }) },
-    });
-    const criteria = to('', '', { ...filter, state: states, order: 'newest' }).split('?')[1];
-    setOperation({ id, done, remainingPath: action === 'cancel' ? `jobs?${criteria}` : null });
-  };
-  const found = data?.jobs.length > 0;
-  const mayChangeAll = may('operate') && (filter.queue !== undefined || !isRestricted());
+  const needsUpgrade = may('operate') && needsUpgradeToChange(filter, version);
+  const mayChange = may('operate') && !needsUpgrade;
+  const mayChangeAll = mayChange && (filter.queue !== undefined || !isRestricted()) && !filter.error && !filter.holdsLimit;
+  const buttons = { filter, sample, isOffered: mayChangeAll && data?.jobs.length > 0, started: setOperation };
   const isFirst = !cursor;
+  const hasReasons = String(filter.state) === 'dead' && isFirst && !isTextSearch(filter) && !filter.holdsLimit && !filter.tree;
   return html`
-    <${Heading} title="Jobs">
-      ${
-        mayChangeAll &&
-        found &&
-        !filter.error &&
-        !filter.holdsLimit &&
-        html`<${RetryNow} filter=${filter} sample=${sample} begin=${begin} />
-        ${(filter.holdsGroup ? changesOfHolders : changes).map(
-          (one) => html`<${BulkAction} key=${one.action} one=${one} filter=${filter} sample=${sample} begin=${begin} />`,
-        )}`
-      }
-    <//>
-    <${JobFilter} filter=${filter} sample=${sample} />
+    <${Heading} title="Jobs"><${BulkButtons} key=${path} ...${buttons} /><//>
+    <${JobFilter} filter=${filter} sample=${sample} version=${version} />
+    ${
+      needsUpgrade &&
+      html`<p class="quiet">Changing all jobs of a schedule or a failure time needs <code>raftqueue cluster upgrade</code>.
+        ${' '}You can still select jobs.</p>`
+    }
     ${
       operation &&
       html`<${Operation} key=${operation.id} ...${operation} finished=${finished} close=${() => setOperation(null)} />`
     }
     <${Failure} error=${error} />
-    ${isSearch && html`<${SearchStatus} search=${textSearch} />`}
+    ${isSearch ? html`<${SearchStatus} search=${textSearch} />` : html`<${SlowNotice} live=${live} subject="This list" />`}
     ${
-      String(filter.state) === 'dead' &&
-      isFirst &&
-      !isSearch &&
-      !filter.holdsLimit &&
-      !filter.tree &&
-      html`<${Reasons} key=${`reasons ${path}`} path=${path} filter=${filter} retried=${finished} />`
+      hasReasons &&
+      html`<${Reasons} key=${`reasons ${path}`} filter=${filter} mayRetry=${mayChange} changes=${changes} retried=${finished}
+        deadJobs=${countJobs(sample, { queue: filter.queue }, ['dead'])} />`
     }
     ${!data && !error && !isSearch && html`<p class="empty late" role="status">Searching…</p>`}
     ${
       data &&
-      html`<${JobTable} key=${`${path} ${changed}`} jobs=${data.jobs}
+      html`<${JobTable} key=${`${path} ${changes}`} jobs=${data.jobs}
       refresh=${refresh}>${isFirst ? none(filter) : 'No more jobs.'}<//>`
     }
     <nav class="buttons" aria-label="Pages">
@@ -139,28 +102,33 @@ function none(filter) {
   );
 }
 
-function RetryNow({ filter, sample, begin }) {
-  const number = countJobs(sample, filter, ['retrying']);
-  if (String(filter.state) !== 'retrying' || number === 0 || filter.tree) return null;
-  const question = retryNowQuestion(`${number === null ? 'all retrying jobs' : plural(number, 'job')}${words(filter)}`);
-  const press = () => begin({ action: 'retry', done: 'retried' }, ['retrying']);
-  return html`<${Action} press=${press} question=${question}>Retry now<//>`;
+/** Returns the states of the filter's jobs that an action changes. */
+function selectedStates(action, filter) {
+  // The only dead jobs that can be cancelled are those that hold their groups.
+  const states = action === 'cancel' && filter.holdsGroup ? ['dead'] : statesOf[action];
+  // Retrying jobs are included in scheduled. Cancelled jobs run again only if the user has asked for that state.
+  const isImplied = (state) => state !== 'retrying' && !(action === 'retry' && state === 'cancelled');
+  return states.filter((state) => (filter.state ? filter.state.includes(state) : isImplied(state)) && fitsState(filter, state));
 }
 
-/** A bulk action button for all matching jobs on all pages. It is shown only if the action applies to the filter. */
-function BulkAction({ one, filter, sample, begin }) {
-  // Retrying jobs are included in scheduled.
-  const states = one.states
-    .filter((state) => (filter.state ? filter.state.includes(state) : state !== 'retrying'))
-    .filter((state) => fitsFlags(filter, state));
-  const number = countJobs(sample, filter, states);
-  if (states.length === 0 || number === 0 || (filter.tree && one.action !== 'cancel')) return null;
-  const question = {
-    title:
-      `${one.name} ${number === null ? 'all' : count(number)} ${list(states.map(stateName))} ` +
-      `${number === 1 ? 'job' : 'jobs'}${words(filter)}?`,
-    text: `${one.effect} This applies to all pages of the list.`,
-    yes: `${one.name} jobs`,
+/** The buttons that change all matching jobs on all pages. Each is shown only if its action applies to the filter. */
+function BulkButtons({ filter, sample, isOffered, started }) {
+  const button = (action) => {
+    const states = selectedStates(action, filter);
+    const applies = states.length > 0 && countJobs(sample, filter, states) !== 0 && (!filter.tree || action === 'cancel');
+    const { verb, text } = bulkActions[action];
+    const effect = filter.holdsGroup && action === 'cancel' ? 'The later jobs of their groups will run without them.' : text;
+    const byState = states[0] === 'retrying' ? { state: undefined, retrying: true } : { state: states };
+    const title = (jobs) =>
+      `${verb} ${count(jobs)} ${list(states.map(stateName))} ${jobs === 1 ? 'job' : 'jobs'}${words(filter)}?`;
+    const remainingPath = action === 'cancel' ? `jobs?${queryOf({ ...filter, state: states, order: orderOf(filter) })}` : null;
+    return html`<${BulkButton} key=${action} name="${verb} all" action=${action} isOffered=${isOffered && applies}
+      filter=${{ ...bulkFilter(filter), ...byState }} title=${title}
+      text=${filter.tree ? effectOnTree : `${effect} This applies to all pages of the list.`}
+      started=${(operation) => started({ ...operation, remainingPath })} />`;
   };
-  return html`<${Action} kind=${one.kind} press=${() => begin(one, states)} question=${question}>${one.name} all<//>`;
+  return html`
+    <${RetryNow} isOffered=${isOffered && String(filter.state) === 'retrying' && !filter.tree} filter=${bulkFilter(filter)}
+      scope=${words(filter)} started=${started} />
+    ${Object.keys(statesOf).map(button)}`;
 }

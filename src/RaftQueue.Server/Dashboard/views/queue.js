@@ -3,10 +3,13 @@ import { html, useState } from '../lib/preact.js';
 import { change, useLive } from '../api.js';
 import { to } from '../address.js';
 import { QueueNotices } from '../attention.js';
+import { BulkButton, RetryNow } from '../bulk.js';
+import { hasDraft } from '../drafts.js';
 import { capital, count, duration, plural } from '../format.js';
 import { History } from '../history/history.js';
+import { effectOnDependents } from '../job/dependents.js';
 import { Limits, describeLimits } from '../limits.js';
-import { Operation, retryNowQuestion } from '../operation.js';
+import { Operation } from '../operation.js';
 import { Action, Failure, Heading, countOf, stateName, states } from '../parts.js';
 import { may } from '../session.js';
 import { WhyWaiting, useWhyWaiting } from '../waiting.js';
@@ -24,7 +27,7 @@ export function Queue({ address }) {
   return html`
     <${Heading} title=${name}>
       ${!error && html`<a class="button" href=${to('jobs', '', { queue: name })}>View jobs</a>`}
-      ${!error && may('operate') && html`<${Buttons} queue=${queue} refresh=${refresh} begin=${setOperation} />`}
+      ${(!error || hasDraft()) && may('operate') && html`<${Buttons} queue=${queue} refresh=${refresh} begin=${setOperation} />`}
     <//>
     <${Failure} error=${error} />
     ${paused && html`<p class="notice">This queue is paused. Jobs can be enqueued, but none are leased until it is resumed.</p>`}
@@ -86,29 +89,17 @@ function Buttons({ queue: { name, paused, counts, retrying, settings }, refresh,
     await change('POST', `${path}/${paused ? 'resume' : 'pause'}`);
     await refresh();
   };
-  const start = (what, done) => async () => {
-    const { operation: id } = await change('POST', `${path}/${what}`);
-    begin({ id, done });
-  };
-  const retryNow = async () => {
-    const { operation: id } = await change('POST', 'jobs/bulk', { action: 'retry', filter: { queue: name, retrying: true } });
-    begin({ id, done: 'retried' });
-  };
+  const purge = async () => begin({ id: (await change('POST', `${path}/purge`)).operation, done: 'deleted' });
   const remove = async () => {
     await change('DELETE', `${path}${unfinished > 0 ? '?force=true' : ''}`);
     location.hash = to('queues');
-  };
-  const retryQuestion = retryNowQuestion(`${plural(retrying, 'job')} in ${name}`);
-  const redriveQuestion = {
-    title: `Retry ${plural(counts.dead, 'dead job')} in ${name}?`,
-    text: 'The jobs will run again with their attempt counts reset.',
-    yes: 'Retry jobs',
   };
   const purgeQuestion = {
     title: `Delete ${plural(all - counts.leased, 'job')} in ${name}?`,
     text:
       `All jobs in this queue that are not running will be deleted, ` +
-      `including ${plural(unfinished - counts.leased, 'unfinished job')}. This cannot be undone.`,
+      `including ${plural(unfinished - counts.leased, 'unfinished job')} and any that arrive before you confirm. ` +
+      `This cannot be undone. ${effectOnDependents('delete')}`,
     yes: 'Delete jobs',
   };
   const deleteQuestion = {
@@ -121,14 +112,9 @@ function Buttons({ queue: { name, paused, counts, retrying, settings }, refresh,
   return html`
     <${Action} press=${pause}>${paused ? 'Resume' : 'Pause'}<//>
     <${Limits} name=${name} settings=${settings} saved=${refresh} />
-    ${retrying > 0 && html`<${Action} key="retry-now" press=${retryNow} question=${retryQuestion}>Retry now<//>`}
-    ${
-      counts.dead > 0 &&
-      html`<${Action} key="redrive" press=${start('redrive', 'retried')} question=${redriveQuestion}>Retry dead jobs<//>`
-    }
-    ${
-      all > counts.leased &&
-      html`<${Action} key="purge" kind="danger" press=${start('purge', 'deleted')} question=${purgeQuestion}>Delete jobs<//>`
-    }
+    <${RetryNow} isOffered=${retrying > 0} filter=${{ queue: name }} scope=" in ${name}" started=${begin} />
+    <${BulkButton} name="Retry dead jobs" isOffered=${counts.dead > 0} action="retry" filter=${{ queue: name, state: 'dead' }}
+      title=${(jobs) => `Retry ${plural(jobs, 'dead job')} in ${name}?`} started=${begin} />
+    ${all > counts.leased && html`<${Action} key="purge" kind="danger" press=${purge} question=${purgeQuestion}>Delete jobs<//>`}
     <${Action} key="delete" kind="danger" press=${remove} question=${deleteQuestion}>Delete queue<//>`;
 }

@@ -130,7 +130,7 @@ function Unconfirmed({ path, close }) {
     close();
   };
   return html`
-    <${Dialog} title="Revocation not confirmed" close=${close} ignoresBackdrop>
+    <${Dialog} title="Revocation not confirmed">
       <p>Some nodes may still accept the secret, even if it is no longer listed. Repeat the request until it succeeds.</p>
       <div class="buttons"><button type="button" onClick=${close}>Close</button><${Action} kind="main"
         press=${repeat}>Repeat<//></div>

@@ -19,7 +19,7 @@ public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNo
         Reply reply = await node.Http.GetReplyAsync(path);
         Assert.Equal((200, type), (reply.Status, reply.Message.Content.Headers.ContentType!.MediaType));
         Assert.Equal(
-            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' *:*/assets/icon.svg; connect-src 'self'; "
                 + "form-action 'none'; base-uri 'none'; frame-ancestors 'none'",
             reply.Header("Content-Security-Policy")
         );

@@ -55,7 +55,7 @@ function missingOf(recent) {
 const isActive = ({ at }) => Date.now() - at < betweenRequestsMs;
 
 export function Workers() {
-  const { data, error } = useLive('jobs?state=leased', 2000, read);
+  const { data, error } = useLive('jobs?state=leased&order=state', 2000, read);
   if (!data) {
     return html`<${Heading} title="Workers" />${error ? html`<${Failure} error=${error} />` : html`<${Empty}>Loading…<//>`}`;
   }

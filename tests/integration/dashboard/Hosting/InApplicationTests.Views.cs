@@ -36,6 +36,19 @@ public sealed partial class InApplicationTests
     }
 
     [Fact]
+    public Task AnOperatorSendsAMessageAndCountsJobs() => VisitAsync("olga", isProxied: false, async page =>
+        {
+            await Button(page, "Retry").ClickAsync();
+            await Button(page, "Send message").ClickAsync();
+            await page.GetByLabel("Name").FillAsync("paid");
+            await Button(page, "Send").ClickAsync();
+            await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Messages" })).ToContainTextAsync("paid #0");
+            await OpenAsync(page, "Jobs");
+            await Button(page, "Cancel all").ClickAsync();
+            await Expect(page.Locator("dialog h2")).ToContainTextAsync("Cancel 1 ");
+        });
+
+    [Fact]
     public Task ALimitWithAPatternIsSaved() => VisitAsync("olga", isProxied: false, async page =>
         {
             await OpenAsync(page, "Limits");

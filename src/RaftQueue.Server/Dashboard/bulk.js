@@ -56,7 +56,8 @@ function CountDialog({ count, title, start, close, ...form }) {
     };
   }, []);
   if (counted?.count > 0)
-    return html`<${FormDialog} ...${form} title=${title(counted.count)} submit=${(values) => start(counted, values)} close=${close} />`;
+    return html`<${FormDialog} ...${form} title=${title(counted.count)} submit=${(values) => start(counted, values)}
+      close=${close} />`;
   const soFar = progress?.percent !== undefined && ` ${progress.percent}% searched, ${plural(progress.count, 'job')} so far.`;
   return html`
     <${Dialog} title=${error ? 'The count failed' : counted ? 'No matching jobs' : 'Counting…'} close=${close}>
@@ -116,6 +117,9 @@ export function BulkButton({ action, filter, started, ...button }) {
     <//>`;
 }
 
+const effectOfRetryNow =
+  'The jobs will skip the rest of their backoff. They keep their attempt counts, so fix the cause of the failures first.';
+
 /**
  * Ends the backoff of the retrying jobs that match a filter.
  *
@@ -124,4 +128,4 @@ export function BulkButton({ action, filter, started, ...button }) {
 export const RetryNow = ({ filter, scope, ...button }) => html`
   <${BulkButton} name="Retry now" action="retry" filter=${{ ...filter, state: undefined, retrying: true }}
     title=${(jobs) => `Retry ${plural(jobs, 'job')}${scope} now?`} ...${button}
-    text="The jobs will skip the rest of their backoff. They keep their attempt counts, so fix the cause of the failures first." />`;
+    text=${effectOfRetryNow} />`;

@@ -14,7 +14,7 @@ export const rate = (value) => (value < 10 ? precise : grouped).format(value);
 export const plural = (value, noun) => `${count(value)} ${noun}${value === 1 ? '' : 's'}`;
 
 /** Joins words into a list, such as "dead, cancelled and blocked". */
-export const list = (words) => [words.slice(0, -1).join(', '), words.at(-1)].filter(Boolean).join(' and ');
+export const list = (words, last = 'and') => [words.slice(0, -1).join(', '), words.at(-1)].filter(Boolean).join(` ${last} `);
 
 /**
  * Abbreviates a job ID to seven of its characters, such as "#k3f9a20". They hold the low 31 bits of the job's sequence number

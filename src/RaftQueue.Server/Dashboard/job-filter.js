@@ -57,8 +57,10 @@ export function words(filter) {
       .filter(([name]) => isTime(name) === wanted)
       .flatMap(([name, title]) => (filter[name] ?? []).map((value) => `${title.toLowerCase()} ${shown(name, value)}`));
   const [others, times] = [describe(false), describe(true)];
-  const phrases = [...flagsOf(filter).map(([, { phrase }]) => phrase), times.length > 0 ? ` ${list(times)}` : ''];
-  return `${filter.queue ? ` in ${filter.queue}` : ''}${phrases.join('')}${others.length > 0 ? ` with ${list(others)}` : ''}`;
+  const phrases = flagsOf(filter).map(([, { phrase }]) => phrase);
+  if (others.length > 0) phrases.push(` with ${list(others)}`);
+  if (times.length > 0) phrases.push(` (${list(times)})`);
+  return `${filter.queue ? ` in ${filter.queue}` : ''}${phrases.join('')}`;
 }
 
 /** Counts the jobs in the given states, or returns null if the count cannot be derived from the sample. */

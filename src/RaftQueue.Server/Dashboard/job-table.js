@@ -87,6 +87,7 @@ function Row({ job, holder, refresh, selection }) {
     setRetried({ version: job.version, text: (await retry(job.id)) ? 'Retried' : 'Already retried' });
     await refresh();
   };
+  const errorLine = (line) => html`<span class="clip error" title=${job.error}>${breakable(line)}</span>`;
   const offersRetry = may('operate') && canRetry(job) && !isRejected(job);
   return html`
     <tr>
@@ -94,7 +95,7 @@ function Row({ job, holder, refresh, selection }) {
         ${may('operate') && html`<${SelectJob} job=${job} selection=${selection} />`}
         <${JobName} job=${job} />
         ${job.source && html`<small>from ${job.source}</small>`}
-        ${job.error && errorSummary(job.error).map((line) => html`<span class="clip error" title=${job.error}>${breakable(line)}</span>`)}
+        ${job.error && errorSummary(job.error).map(errorLine)}
       </td>
       <td data-label="Queue"><a href=${to('queues', job.queue)}>${job.queue}</a></td>
       <td data-label="State"><${State} of=${shownState(job)} /> ${

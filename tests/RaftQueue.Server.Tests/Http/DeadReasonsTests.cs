@@ -51,6 +51,22 @@ public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal([$"1 {reason ?? error}"], await GetReasonCountsAsync($"queues/{queue}/dead/reasons"));
     }
 
+    [Theory]
+    [InlineData("curl: exit #", true)]
+    [InlineData("exit 7", true)]
+    [InlineData("part # of #", true)]
+    [InlineData("part # of all", false)]
+    [InlineData("of # part", false)]
+    public async Task ACommandsErrorIsNamedByItsLastLineAndFoundByAnyLine(string text, bool isFound)
+    {
+        string queue = $"command-{Guid.NewGuid():N}";
+        await CreateDeadJobsAsync(queue, "mail", "Uploading part 1 of 3\ncurl: exit 7\n");
+        Assert.Equal(
+            isFound ? ["1 curl: exit #"] : [],
+            await GetReasonCountsAsync($"queues/{queue}/dead/reasons?error={Uri.EscapeDataString(text)}")
+        );
+    }
+
     [Fact]
     public async Task EachReasonReportsItsMostRecentJob()
     {

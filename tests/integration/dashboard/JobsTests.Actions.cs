@@ -20,6 +20,7 @@ public sealed partial class JobsTests
         {
             await Button(page, "Send message").ClickAsync();
             await Expect(page.GetByLabel("Name")).ToHaveValueAsync("paid");
+            await Expect(Button(page, "Move")).ToHaveCountAsync(0);
             await page.GetByLabel("Data").FillAsync("{cents}");
             await Button(page, "Send").ClickAsync();
             await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("Invalid JSON");
@@ -152,7 +153,7 @@ public sealed partial class JobsTests
             await Button(page, "Delete job").ClickAsync();
             await Expect(page.GetByText("No cancelled jobs in builds.")).ToBeVisibleAsync();
 
-            await page.GetByLabel("Queue").SelectOptionAsync("releases");
+            await page.Locator(".filter select").First.SelectOptionAsync("releases");
             await page.GetByLabel("Select this page").CheckAsync();
             await Button(page, "Delete selected").ClickAsync();
             await Expect(dialog).ToContainTextAsync("Jobs that depend on them can then never be retried");
@@ -174,7 +175,8 @@ public sealed partial class JobsTests
         await chromium.VisitAsync(cluster.Http(1), "jobs?queue=ledger&state=blocked&order=oldest", async page =>
         {
             foreach ((int row, string holder) in holders.Index())
-                await Expect(page.GetByText("group held by").Nth(row).Locator("a")).ToHaveAttributeAsync("href", $"#/jobs/{holder}");
+                await Expect(page.GetByText("group held by").Nth(row).Locator("a"))
+                    .ToHaveAttributeAsync("href", $"#/jobs/{holder}");
             await page.GetByRole(AriaRole.Link, new() { Name = "After a&b=c" }).ClickAsync();
             await Expect(page.Locator(".attention")).ToContainTextAsync("group is held by the dead job Debit #");
             await Chromium.CheckLayoutAsync(page, "held-by");

@@ -38,7 +38,9 @@ public sealed partial class JobsTests
         await CreateDeadJobAsync("Before the deployment", "deployed");
         DateTimeOffset failed = (await cluster.JsonAsync("jobs", "deployed")).GetProperty("finishedAt").GetDateTimeOffset();
         DateTimeOffset since = DateTimeOffset.FromUnixTimeSeconds(failed.ToUnixTimeSeconds() + 1);
-        await Run.UntilAsync("the deployment has begun", () => Task.FromResult(DateTimeOffset.UtcNow > since.AddMilliseconds(100)));
+        await Run.UntilAsync("the deployment has begun", () =>
+            Task.FromResult(DateTimeOffset.UtcNow > since.AddMilliseconds(100))
+        );
         await CreateDeadJobAsync("After the deployment", "deployed");
         string local = TimeZoneInfo
             .ConvertTimeBySystemTimeZoneId(since, "Europe/Berlin")
@@ -58,7 +60,10 @@ public sealed partial class JobsTests
             await Button(page, "Move jobs").ClickAsync();
             await Expect(page.GetByText("1 job moved.")).ToBeVisibleAsync();
         });
-        Assert.Equal((1, 1), (await cluster.CountAsync("deployed", "dead"), await cluster.CountAsync("deployed-manual", "ready")));
+        Assert.Equal(
+            (1, 1),
+            (await cluster.CountAsync("deployed", "dead"), await cluster.CountAsync("deployed-manual", "ready"))
+        );
     }
 
     [Fact]
@@ -90,7 +95,8 @@ public sealed partial class JobsTests
         await chromium.VisitAsync(cluster.Http(1), "jobs?queue=skipping&state=dead", async page =>
         {
             await ConfirmAsync(page, "Retry all", "Retry jobs");
-            await Expect(page.Locator(".notice.operation")).ToContainTextAsync("1 job retried. 1 job skipped (unique key in use).");
+            await Expect(page.Locator(".notice.operation"))
+                .ToContainTextAsync("1 job retried. 1 job skipped (unique key in use).");
         });
     }
 

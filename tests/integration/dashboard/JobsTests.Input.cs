@@ -125,8 +125,7 @@ public sealed partial class JobsTests
     }
 
     [Fact]
-    public Task ANameThatIsNotEncodedIsShown() =>
-        chromium.VisitAsync(cluster.Http(1), "queues/100%", async page =>
+    public Task ANameThatIsNotEncodedIsShown() => chromium.VisitAsync(cluster.Http(1), "queues/100%", async page =>
         {
             await page.EvaluateAsync("location.hash = '#/queues/100%'"); // Uri has encoded the first address.
             await page.ReloadAsync();

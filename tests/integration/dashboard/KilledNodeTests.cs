@@ -84,8 +84,7 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
     }
 
     [Fact]
-    public Task AnOfflineBrowserStaysOnItsPage() =>
-        chromium.VisitAsync(_cluster.Http(1), "cluster", async page =>
+    public Task AnOfflineBrowserStaysOnItsPage() => chromium.VisitAsync(_cluster.Http(1), "cluster", async page =>
         {
             await SignInAsync(page, AdminToken);
             await Expect(page.GetByText("All nodes are responding.")).ToBeVisibleAsync();

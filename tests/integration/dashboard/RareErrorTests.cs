@@ -9,7 +9,8 @@ namespace RaftQueue.Dashboard.Tests;
 /// <summary>Counts the requests that show one error among many dead jobs.</summary>
 [Trait("Category", "Long")]
 [Collection(InChromium.Name)]
-public sealed class RareErrorTests(Chromium chromium, LocalCluster cluster, ITestOutputHelper output) : IClassFixture<LocalCluster>
+public sealed class RareErrorTests(Chromium chromium, LocalCluster cluster, ITestOutputHelper output)
+    : IClassFixture<LocalCluster>
 {
     private const int DeadJobs = 30_000;
     private const int BatchSize = 1000;

@@ -166,8 +166,16 @@ public sealed class ReasonsTests(Chromium chromium, LocalCluster cluster) : ICla
 
     [Theory]
     [InlineData("sh", "Connecting…\nUploading\ncurl: access denied\n", "curl: access denied")]
-    [InlineData("python", "Starting\nTraceback (most recent call last):\n  File \"a.py\", line 1\nKeyError: 'x'\n", "KeyError: 'x'")]
-    [InlineData("node", "/app/a.js:1\nthrow e;\n\nTypeError: no name\n    at main (a.js:1:1)\n\nNode.js v20\n", "TypeError: no name")]
+    [InlineData(
+        "python",
+        "Starting\nTraceback (most recent call last):\n  File \"a.py\", line 1\nKeyError: 'x'\n",
+        "KeyError: 'x'"
+    )]
+    [InlineData(
+        "node",
+        "/app/a.js:1\nthrow e;\n\nTypeError: no name\n    at main (a.js:1:1)\n\nNode.js v20\n",
+        "TypeError: no name"
+    )]
     public async Task ACommandsFailureIsNamedByTheEndOfItsErrors(string queue, string error, string headline)
     {
         await CreateDeadJobsAsync(queue, 1, _ => error);

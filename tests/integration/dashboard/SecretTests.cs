@@ -10,8 +10,7 @@ namespace RaftQueue.Dashboard.Tests;
 public sealed class SecretTests(Chromium chromium, SecuredCluster cluster) : IClassFixture<SecuredCluster>
 {
     [Fact]
-    public Task EscapeDoesNotDiscardATokensSecret() =>
-        chromium.VisitAsync(cluster.Http(1), "tokens", async page =>
+    public Task EscapeDoesNotDiscardATokensSecret() => chromium.VisitAsync(cluster.Http(1), "tokens", async page =>
         {
             await SignInAsync(page, AdminToken);
             await page.GetByRole(AriaRole.Button, new() { Name = "New token" }).ClickAsync();

@@ -20,7 +20,7 @@ public sealed class Version4Tests(Chromium chromium) : IDisposable
         await StartAsync();
         foreach (string key in new[] { "taken", "free" })
             (await _node.CommandAsync("enqueue", "old", "1", "--max-attempts", "1", "--unique-key", key)).Ok();
-        await _node.CommandAsync("work", "old", "--drain", "--", "false");
+        await Run.ToEndAsync("work", "old", "--drain", "--server", _node.Http, "--", "false");
         (await _node.CommandAsync("enqueue", "old", "1", "--unique-key", "taken")).Ok();
         await chromium.VisitAsync(new Uri(_node.Http), "cluster", async page =>
         {
@@ -35,7 +35,8 @@ public sealed class Version4Tests(Chromium chromium) : IDisposable
             await page.GetByRole(AriaRole.Button, new() { Name = "Retry all" }).ClickAsync();
             await Expect(page.Locator("dialog h2")).ToHaveTextAsync("Retry 2 dead jobs in old?");
             await page.GetByRole(AriaRole.Button, new() { Name = "Retry jobs" }).ClickAsync();
-            await Expect(page.Locator(".notice.operation")).ToContainTextAsync("1 job retried. 1 job skipped (reason not recorded).");
+            await Expect(page.Locator(".notice.operation"))
+                .ToContainTextAsync("1 job retried. 1 job skipped (reason not recorded).");
         });
     }
 

@@ -80,7 +80,7 @@ function Run({ job, path, refresh, messageCount }) {
  * @param {Props} props
  */
 function Move({ job, flow, messageCount, refresh }) {
-  const isTied = job.external || job.predecessor || job.dependencies?.length > 0 || messageCount > 0;
+  const isTied = job.external || job.predecessor || job.dependencies?.length > 0 || job.awaitMessage || messageCount > 0;
   const isOffered = (isWaiting(job) || job.state === 'dead') && !isTied && relativesOf(job, flow).dependents.length === 0;
   const move = async (queue) => {
     if (queue === job.queue) throw new FormError('The job is already in this queue.');

@@ -120,7 +120,7 @@ function BulkButtons({ filter, sample, isOffered, started }) {
     const effect = filter.holdsGroup && action === 'cancel' ? 'The later jobs of their groups will run without them.' : text;
     const byState = states[0] === 'retrying' ? { state: undefined, retrying: true } : { state: states };
     const title = (jobs) =>
-      `${verb} ${count(jobs)} ${list(states.map(stateName))} ${jobs === 1 ? 'job' : 'jobs'}${words(filter)}?`;
+      `${verb} ${count(jobs)} ${list(states.map(stateName), 'or')} ${jobs === 1 ? 'job' : 'jobs'}${words(filter)}?`;
     const remainingPath = action === 'cancel' ? `jobs?${queryOf({ ...filter, state: states, order: orderOf(filter) })}` : null;
     return html`<${BulkButton} key=${action} name="${verb} all" action=${action} isOffered=${isOffered && applies}
       filter=${{ ...bulkFilter(filter), ...byState }} title=${title}

@@ -41,7 +41,8 @@ public sealed class ClusterChangeTests(Chromium chromium) : IDisposable
         await _nodes[2].StopAsync();
         using var stray = new ServedNode(3);
         (stray.Settings["Http"], stray.Settings["Peer"]) = (_nodes[2].Http, _nodes[2].Peer);
-        await ServedNode.StartClusterAsync(stray);
+        stray.SetMembers(stray);
+        await stray.RestartAsync();
         await chromium.VisitAsync(new Uri(_nodes[0].Http), "cluster", async page =>
         {
             await Expect(page.GetByText("Node 3 belongs to another cluster")).ToBeVisibleAsync();

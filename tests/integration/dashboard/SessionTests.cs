@@ -99,7 +99,12 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
         {
             await SignInAsync(page, secret);
             await ExpectButtonsAsync(page, "jobs", "Filter by", "Payload hidden", ["Add filter", "Retry"]);
-            await ExpectButtonsAsync(page, $"jobs/{id}", "may not read payloads", buttons: ["Retry", "Copy"]);
+            await ExpectButtonsAsync(
+                page,
+                $"jobs/{id}",
+                "may not read payloads",
+                buttons: ["Send message", "Retry", "Move", "Set priority", "Delete", "Copy"]
+            );
             await ExpectButtonsAsync(
                 page,
                 $"jobs/{await CreateExternalJobAsync("shop")}",
@@ -135,7 +140,7 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
         await chromium.VisitAsync(cluster.Http(1), "cluster", async page =>
         {
             await SignInAsync(page, approver.GetProperty("token").GetString()!);
-            await ExpectButtonsAsync(page, $"jobs/{job.GetProperty("id")}", "\"offset\": 7", buttons: ["Copy"]);
+            await ExpectButtonsAsync(page, $"jobs/{job.GetProperty("id")}", "\"offset\": 7", buttons: ["Send message", "Copy"]);
             await ExpectButtonsAsync(page, $"jobs/{external}", "no timeout", buttons: ["Complete", "Fail", "Copy"]);
             await Button(page, "Fail").ClickAsync();
             await page.GetByLabel("Error").FillAsync("Rejected by legal");
@@ -148,7 +153,7 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
             await page.GotoAsync(new Uri(cluster.Http(1), "#/jobs?queue=hooks&state=dead").AbsoluteUri);
             await Button(page, "Retry matching: Rejected by legal").ClickAsync();
             await Button(page, "Retry jobs").ClickAsync();
-            await Expect(page.GetByText("0 retried, 1 skipped")).ToBeVisibleAsync();
+            await Expect(page.GetByText("0 retried. 1 job skipped (external job).")).ToBeVisibleAsync();
             await page.GotoAsync(new Uri(cluster.Http(1), $"#/jobs/{external}").AbsoluteUri);
             await Expect(page.Locator(".facts")).ToContainTextAsync("approver");
             await Button(page, "Retry").ClickAsync();

@@ -41,7 +41,7 @@ public sealed partial class InApplicationTests
             await Button(page, "Retry").ClickAsync();
             await Button(page, "Send message").ClickAsync();
             await page.GetByLabel("Name").FillAsync("paid");
-            await Button(page, "Send").ClickAsync();
+            await page.Locator("dialog button.main").ClickAsync();
             await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Messages" })).ToContainTextAsync("paid #0");
             await OpenAsync(page, "Jobs");
             await Button(page, "Cancel all").ClickAsync();

@@ -51,20 +51,17 @@ public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal([$"1 {reason ?? error}"], await GetReasonCountsAsync($"queues/{queue}/dead/reasons"));
     }
 
-    [Theory]
-    [InlineData("curl: exit #", true)]
-    [InlineData("exit 7", true)]
-    [InlineData("part # of #", true)]
-    [InlineData("part # of all", false)]
-    [InlineData("of # part", false)]
-    public async Task ACommandsErrorIsNamedByItsLastLineAndFoundByAnyLine(string text, bool isFound)
+    [Fact]
+    public async Task ACommandsErrorIsNamedByItsLastLineAndFoundByAnyLine()
     {
-        string queue = $"command-{Guid.NewGuid():N}";
-        await CreateDeadJobsAsync(queue, "mail", "Uploading part 1 of 3\ncurl: exit 7\n");
-        Assert.Equal(
-            isFound ? ["1 curl: exit #"] : [],
-            await GetReasonCountsAsync($"queues/{queue}/dead/reasons?error={Uri.EscapeDataString(text)}")
-        );
+        await CreateDeadJobsAsync("command", "mail", "Uploading part 1 of 3\ncurl: exit 7\n");
+        foreach (string text in new[] { "curl: exit #", "exit 7", "part # of #" })
+            Assert.Equal(["1 curl: exit #"], await SearchAsync(text));
+        foreach (string text in new[] { "part # of all", "of # part" })
+            Assert.Empty(await SearchAsync(text));
+
+        Task<string[]> SearchAsync(string text) =>
+            GetReasonCountsAsync($"queues/command/dead/reasons?error={Uri.EscapeDataString(text)}");
     }
 
     [Fact]

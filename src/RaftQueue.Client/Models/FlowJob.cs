@@ -18,6 +18,9 @@ public sealed record FlowJob(string Id, string Queue, JobState State)
     /// <summary>The id of the job that this one became when it was moved to another queue, if that job is in the flow.</summary>
     public string? Copy { get; init; }
 
+    /// <summary>Whether the job is scheduled because it waits for a message.</summary>
+    public bool AwaitsMessage { get; init; }
+
     /// <summary>The ids of the job's dependencies that are in the flow.</summary>
     public IReadOnlyList<string> DependsOn
     {

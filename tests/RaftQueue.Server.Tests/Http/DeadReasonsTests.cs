@@ -52,6 +52,19 @@ public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    public async Task ACommandsErrorIsNamedByItsLastLineAndFoundByAnyLine()
+    {
+        await CreateDeadJobsAsync("command", "mail", "Uploading part 1 of 3\ncurl: exit 7\n");
+        foreach (string text in new[] { "curl: exit #", "exit 7", "part # of #" })
+            Assert.Equal(["1 curl: exit #"], await SearchAsync(text));
+        foreach (string text in new[] { "part # of all", "of # part" })
+            Assert.Empty(await SearchAsync(text));
+
+        Task<string[]> SearchAsync(string text) =>
+            GetReasonCountsAsync($"queues/command/dead/reasons?error={Uri.EscapeDataString(text)}");
+    }
+
+    [Fact]
     public async Task EachReasonReportsItsMostRecentJob()
     {
         await CreateDeadJobsAsync("last", "mail", "Gone 1", "Gone 2");

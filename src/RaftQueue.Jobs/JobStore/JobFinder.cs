@@ -334,7 +334,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         {
             OperationStage.Retries => filter.AllowsState(JobState.Scheduled) && filter.Retrying != false,
             _ when filter.Retrying == true => false,
-            OperationStage.Scheduled => filter.AllowsState(JobState.Scheduled),
+            OperationStage.Scheduled => filter.AllowsState(JobState.Scheduled) && !filter.RequiresFailure,
             OperationStage.Blocked or OperationStage.Dependent => filter.AllowsState(JobState.Blocked),
             OperationStage.Dead => filter.AllowsState(JobState.Dead),
             OperationStage.Finished when filter.HasUnreadMessages => false,

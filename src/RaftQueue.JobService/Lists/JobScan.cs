@@ -29,7 +29,7 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
     public bool IsDone => _tree is null ? _shard == shards.Count : _tree.NextShard is null;
 
     /// <summary>The fraction of the scan that is done. All shards have the same weight.</summary>
-    public double Progress => (_shard + (_search?.Progress ?? 0)) / shards.Count;
+    public double Progress => (_shard + ((_search?.PercentDone ?? 0) / 100.0)) / shards.Count;
 
     public int Count => _found.Count;
 

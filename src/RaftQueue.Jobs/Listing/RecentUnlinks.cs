@@ -33,10 +33,10 @@ internal sealed class RecentUnlinks(LogIndex since)
     /// </summary>
     public long Follow(long slot, ref ListMark mark, bool isBackward)
     {
-        long since = mark.Index;
-        foreach (Unlink item in _items)
+        long markedAt = mark.Index;
+        foreach (Unlink item in _items.SkipWhile(item => item.At.Index <= markedAt))
         {
-            if (item.Slot == slot && item.At.Index > since && mark.Covers(item.Sequence, item.Fence))
+            if (item.Slot == slot && mark.Covers(item.Sequence, item.Fence))
                 (slot, mark) = (isBackward ? item.Previous : item.Next, item.At);
         }
 

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
@@ -26,8 +25,8 @@ public sealed class ShardSearch(int? newestWanted)
     /// <summary>Whether the search has stopped after the wanted number of jobs, so that older ones may exist.</summary>
     public bool IsPartial { get; private set; }
 
-    /// <summary>The fraction of the search that is done, if it is a scan of all slots, and otherwise 0.</summary>
-    public double Progress { get; private set; }
+    /// <summary>How much of the search is done, if it is a scan of all slots, and otherwise 0.</summary>
+    public int PercentDone { get; private set; }
 
     /// <summary>Takes the next step, and writes a <see cref="ListedJob"/> for each match.</summary>
     /// <remarks>Only a scan of all slots tests the filter's text. <see cref="JobStore.TryWriteListed"/> tests it again.</remarks>
@@ -57,7 +56,8 @@ public sealed class ShardSearch(int? newestWanted)
             return;
         _walk = null;
         long next = finder.Find(filter, after, before, _from ?? 0, into);
-        (_from, IsDone, Progress) = (next, next == 0, next > 0 ? Math.Min(1, (double)next / state.Jobs.HighWater) : 0);
+        (_from, IsDone) = (next, next == 0);
+        PercentDone = next > 0 ? (int)Math.Min(100, 100 * next / state.Jobs.HighWater) : 0;
     }
 
     private static long CountReentries(ShardState state, scoped in JobFilter filter)

@@ -176,6 +176,7 @@ public sealed class DashboardProxyTests : IAsyncLifetime, IDisposable
             Assert.Equal(404, await StatusAsync(request));
         Assert.Equal((405, 405), (await StatusAsync("POST session"), await StatusAsync("POST /jobs/")));
         Assert.Equal(400, await StatusAsync("GET queues/mail%2Fdead%2Freasons"));
+        Assert.Equal(200, await StatusAsync("GET jobs/count?state=dead&action=retry"));
         Assert.Equal(403, await StatusAsync("GET audit", header: ("RaftQueue-Act-As", "eve;read;*;true")));
         foreach (var header in new[] { ("Origin", "http://example.org"), ("Origin", "null"), ("Sec-Fetch-Site", "same-site") })
             Assert.Equal(403, await StatusAsync("GET queues", header: header));

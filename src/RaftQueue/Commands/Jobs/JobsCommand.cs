@@ -3,7 +3,6 @@ using System.Text.Json;
 using RaftQueue.Client;
 using RaftQueue.Client.Administration;
 using RaftQueue.Output;
-using RaftQueue.Work;
 
 namespace RaftQueue.Commands;
 
@@ -115,7 +114,7 @@ internal static class JobsCommand
             && job is { State: JobState.Leased or JobState.Succeeded } or { Reason: "attempts" or "nacked" }
                 ? Durations.Approximate(duration)
                 : "",
-            ErrorHeadline.Of(job.Error ?? "")
+            JobService.ErrorHeadline.Of(job.Error ?? "")
         );
     }
 }

@@ -29,8 +29,10 @@ public sealed class LongJobPathTests
             };
             foreach (LongJobScenario scenario in scenarios)
             {
+                // The cell's remark states this exception.
+                bool isProtected = path == "PATCH of the payload" && scenario is WaitScenario { HasResumeState: true };
                 using (scenario)
-                    Assert.Equal((otherShard, documented), (otherShard, scenario.Observe(path)));
+                    Assert.Equal((otherShard, isProtected ? "rejected" : documented), (otherShard, scenario.Observe(path)));
             }
         }
     }

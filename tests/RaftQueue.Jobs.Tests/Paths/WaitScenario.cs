@@ -14,6 +14,8 @@ internal sealed class WaitScenario(int otherShard, bool forEvent) : LongJobScena
 
     private JobId _awaited;
 
+    public bool HasResumeState => !forEvent;
+
     private string Children => BulkShard.QueueOf(Job.Shard.Value, "children");
 
     private string AwaitedQueue => forEvent ? BulkShard.QueueOf(OtherShard, "events") : Children;

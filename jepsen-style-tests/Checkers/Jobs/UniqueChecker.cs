@@ -153,6 +153,7 @@ public static class UniqueChecker
         {
             bool mayFinish =
                 other.Kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Cancel or OperationKind.Complete
+                || record.YieldsToSuccessor(other)
                 || other is { DependsOn.Count: > 0, RunsAfterFailure: false }
                 || (other.IsOnLease && asked.Until == UniqueUntil.Leased);
             if (mayFinish && (other.IsOk || other.IsOpen))

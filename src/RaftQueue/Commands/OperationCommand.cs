@@ -61,6 +61,7 @@ internal static class OperationCommand
             "uniqueConflict" => "another job holds its unique key",
             "cancelledLater" => "a later bulk cancel matches it",
             "forbidden" => "outside the token's queues",
+            "noTarget" => "not a dead letter",
             "sameQueue" => "already in that queue",
             "hasDependencies" => "has dependencies or dependents",
             "hasMessages" => "has or awaits messages",

@@ -77,6 +77,11 @@ internal static class Examples
             "raftqueue jobs --state ready --state leased --newest --limit 10",
         ],
         ["raftqueue jobs count"] = ["raftqueue jobs count mail --state dead", "raftqueue jobs count --failed-after 2h"],
+        ["raftqueue jobs return"] =
+        [
+            "raftqueue jobs return mail-dead --created-after 2h",
+            "raftqueue jobs return mail-dead --type invoice --dry-run",
+        ],
         ["raftqueue jobs move"] =
         [
             "raftqueue jobs move mail --state dead --to mail-review",

@@ -24,19 +24,22 @@ public sealed partial class BadDeploymentTests(LocalCluster cluster) : IClassFix
         string retrying = await _client.FailNewAsync("mail", dead: false);
         await _client.Administration.PutQueueAsync("mail", new QueueSettings { DeadLetterQueue = "letters" });
         await _client.FailNewAsync("mail");
-        await Run.UntilAsync("the dead letter arrives", async () =>
-            (await _client.Administration.CountJobsAsync(new JobFilter { Queue = "letters" })).Count == 1
+        await _client.Administration.PutQueueAsync("sms", new QueueSettings { DeadLetterQueue = "letters" });
+        await _client.FailNewAsync("sms");
+        await Run.UntilAsync("the dead letters arrive", async () =>
+            (await _client.Administration.CountJobsAsync(new JobFilter { Queue = "letters" })).Count == 2
         );
 
         (string Command, string Shown)[] steps =
         [
             ("queues pause", "mail"),
             ("jobs count", "2"),
+            ("jobs count", "2"),
             ("jobs mail", "boom"),
             ("job ", "boom"),
             ("jobs retry", "Retry 1 dead job in mail?"),
             ("jobs retry", "Retry 1 job in mail?"),
-            ("jobs move", "Move 1 job in letters to mail?"),
+            ("jobs return", "Return 2 jobs in letters?"),
             ("queues resume", "mail"),
             ("jobs mail", old),
             ("jobs delete", "Delete 1 job in mail?"),
@@ -53,6 +56,7 @@ public sealed partial class BadDeploymentTests(LocalCluster cluster) : IClassFix
         }
 
         await Run.UntilAsync("the moved job arrives", async () => await cluster.CountAsync("mail", "ready") == 3);
+        await Run.UntilAsync("the other queue's job returns there", async () => await cluster.CountAsync("sms", "ready") == 1);
         Assert.Equal([dead, retrying], (await DrainAsync("mail"))[..^1]);
         Assert.Equal(JobState.Cancelled, (await _client.GetJobAsync(cancelled))!.State);
         Assert.Equal(0, await cluster.CountAsync("mail", "dead"));

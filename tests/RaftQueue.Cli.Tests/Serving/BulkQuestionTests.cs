@@ -54,6 +54,31 @@ public sealed class BulkQuestionTests(LocalCluster cluster) : IClassFixture<Loca
         Assert.Equal($"{left}", await OutputAsync($"jobs count {queue}"));
     }
 
+    [Theory]
+    [InlineData("purge", "", "n", "Delete 1 job in ", 1)]
+    [InlineData("purge", "", "y", "[y/N]", 0)]
+    [InlineData("purge", "--dry-run", "y", "would be deleted", 1)]
+    [InlineData("redrive", "", "n", "Retry 1 dead job in ", 1)]
+    [InlineData("redrive", "--yes", "n", "1 job", 0)]
+    public async Task PurgesAndRedrivesAskToo(string command, string options, string answer, string shown, int left)
+    {
+        string queue = command + options + answer;
+        await _client.FailNewAsync(queue);
+        Run.Result result = await PseudoTerminal.RunAsync(cluster, $"queues {command} {queue} {options}", answer);
+        Assert.Contains(shown, result.Output, StringComparison.Ordinal);
+        Assert.Equal($"{left}", await OutputAsync($"jobs count {queue} --state dead"));
+    }
+
+    [Fact]
+    public async Task ACancelOfAGroupSaysThatADeadJobStillHoldsIt()
+    {
+        await OutputAsync("queues set held --on-dead hold");
+        await _client.EnqueueAsync("held", new NewJob { Group = "g" });
+        await _client.FailNextAsync("held");
+        Run.Result result = await PseudoTerminal.RunAsync(cluster, "jobs cancel held --group g --yes", "n");
+        Assert.Contains("--holds-group", result.Ok(), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task ARetryLeavesCancelledJobsAloneAndSaysWhyItSkippedOthers()
     {

@@ -126,8 +126,11 @@ export interface JobFilter {
   order?: "oldest" | "newest" | "state";
 }
 
-/** A `retry` selects only dead jobs, unless the filter's `state`, `id` or `retrying` asks for others. */
-export type BulkAction = "cancel" | "retry" | "delete" | "move";
+/**
+ * A `retry` selects only dead jobs, unless the filter's `state`, `id` or `retrying` asks for others. `return` moves dead letters
+ * back to the queues in which they died.
+ */
+export type BulkAction = "cancel" | "retry" | "delete" | "move" | "return";
 
 export interface CountOptions extends CallOptions {
   /** Counts only the jobs that `changeJobs` would select with this action. */

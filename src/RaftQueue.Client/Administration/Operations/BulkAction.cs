@@ -24,4 +24,7 @@ public enum BulkAction
 
     /// <summary>Moves waiting or dead jobs. Each becomes a new job in another queue, and the original is cancelled.</summary>
     Move,
+
+    /// <summary>Moves each dead letter back to the queue in which it died, and skips other jobs.</summary>
+    Return,
 }

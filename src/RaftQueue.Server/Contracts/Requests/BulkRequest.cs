@@ -44,7 +44,7 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
             return;
         if (_action is not { } action)
         {
-            _errors.Add("action", "This field is required. Use cancel, retry, delete or move.");
+            _errors.Add("action", "This field is required. Use cancel, retry, delete, move or return.");
             return;
         }
 

@@ -8,7 +8,7 @@ internal static class BulkScopes
     public const string TreeNeedsCancel = "Is only allowed with the action \"cancel\".";
 
     /// <summary>The names of the actions, in the order of their numbers.</summary>
-    public static Fields Actions { get; } = new("cancel", "retry", "delete", "move");
+    public static Fields Actions { get; } = new("cancel", "retry", "delete", "move", "return");
 
     public static BulkAction ActionAt(int index) => (BulkAction)((int)BulkAction.Cancel + index);
 

@@ -22,13 +22,12 @@ internal sealed class JobsChangeCommand(BulkAction action, string done)
         HelpName = "QUEUE",
         Required = true,
     };
-    private readonly Option<bool> _yes = new("--yes") { Description = "Do not count the jobs and ask on a terminal." };
-    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Only count the jobs that would be selected." };
+    private readonly BulkQuestion _question = new($"{action}", done);
 
     public Command Build(string name, string description)
     {
         Symbol[] own = action == BulkAction.Move ? [_all, _to] : [_all];
-        return ClientCommand.Build(name, description, [.. _filter.Symbols, .. own, _yes, _dryRun], RunAsync);
+        return ClientCommand.Build(name, description, [.. _filter.Symbols, .. own, .. _question.Options], RunAsync);
     }
 
     private async Task<int> RunAsync(ClientCommand run)
@@ -39,25 +38,18 @@ internal sealed class JobsChangeCommand(BulkAction action, string done)
             All = run.Parsed.GetValue(_all),
             Destination = action == BulkAction.Move ? run.Parsed.GetValue(_to) : null,
         };
-        if (run.Parsed.GetValue(_dryRun))
-        {
-            JobCount count = await JobsCountCommand.CountAsync(run, filter, action);
-            return JobsCountCommand.Write(run, count, $"{Describe(count, filter)} would be {done}");
-        }
-
-        if (Question.CanAsk && !run.Parsed.GetValue(_yes))
-        {
-            if (await CountForQuestionAsync(run, filter) is not { } count)
-                return ExitCode.Failed;
-            if (count.Count == 0)
-                return JobsCountCommand.Write(run, count, $"{Describe(count, filter)} to be {done}");
-            string target = options.Destination is null ? "" : $" to {options.Destination}";
-            if (!Question.IsConfirmed($"{action} {Describe(count, filter)}{target}?"))
-                return ExitCode.Fail("nothing was changed.");
-            // A tree's cancellation must also reach the children that its jobs create meanwhile.
-            options.CountedAt = filter.Tree is null ? count.CountedAt : null;
-        }
-
+        string target = options.Destination is null ? "" : $" to {options.Destination}";
+        (int? exit, DateTimeOffset? countedAt) = await _question.AskAsync(
+            run,
+            filter,
+            action,
+            jobs => Describe(jobs, filter),
+            target
+        );
+        if (exit is not null)
+            return exit.Value;
+        // A tree's cancellation must also reach the children that its jobs create meanwhile.
+        options.CountedAt = filter.Tree is null ? countedAt : null;
         int code = await OperationCommand.FollowAsync(
             run,
             await run.Client.Administration.ChangeJobsAsync(filter, action, options)
@@ -84,30 +76,28 @@ internal sealed class JobsChangeCommand(BulkAction action, string done)
         return filter;
     }
 
-    /// <summary>Returns null after it has reported that the token may not count.</summary>
-    private async Task<JobCount?> CountForQuestionAsync(ClientCommand run, JobFilter filter)
-    {
-        try
-        {
-            return await JobsCountCommand.CountAsync(run, filter, action);
-        }
-        catch (RaftQueueException exception) when (exception.Code == "forbidden")
-        {
-            Colored.WriteError($"could not count the jobs. To change them without a count, add --yes. {exception.Message}");
-            return null;
-        }
-    }
-
     private bool SelectsOnlyDead(JobFilter filter) =>
         action == BulkAction.Retry && filter is { Retrying: not true, States: null, Ids: null };
 
-    private string Describe(JobCount count, JobFilter filter) =>
-        Words.Count(count.Count, SelectsOnlyDead(filter) ? "dead job" : "job")
+    private string Describe(long jobs, JobFilter filter) =>
+        Words.Count(jobs, SelectsOnlyDead(filter) ? "dead job" : "job")
         + (
             filter.Queue is { } queue ? $" in {queue}"
             : filter is { Tree: null, Ids: null } ? " in all queues"
             : ""
         );
+
+    private static async Task<bool> IsHeldAsync(ClientCommand run, string queue, string group) =>
+        await run.Client.Administration.GetQueueAsync(queue) is { HeldGroups: > 0 }
+        && await run.Client.Administration.CountJobsAsync(
+            new JobFilter
+            {
+                Queue = queue,
+                Group = group,
+                HoldsGroup = true,
+            }
+        )
+            is { Count: > 0 };
 
     /// <summary>A cancel misses the jobs that arrive after it, such as follow-up jobs in transit between shards.</summary>
     private static async Task ReportRemainingAsync(ClientCommand run, JobFilter filter)
@@ -121,6 +111,9 @@ internal sealed class JobsChangeCommand(BulkAction action, string done)
         string path = $"v1/jobs?limit={MaxCounted}&fields=cancelRequested{(filter with { States = states }).ToQuery()}";
         try
         {
+            if (filter is { Queue: { } queue, Group: { } group } && await IsHeldAsync(run, queue, group))
+                Console.Error.WriteLine("raftqueue: a dead job still holds this group. To cancel it too, add --holds-group.");
+
             // A listing does not show jobs in transit either, so one empty result says little about a fast chain.
             var watch = Stopwatch.StartNew();
             int count;
@@ -130,7 +123,7 @@ internal sealed class JobsChangeCommand(BulkAction action, string done)
                 return;
             string jobs = "at least " + Words.Count(count, "unfinished job");
             Console.Error.WriteLine(
-                $"raftqueue: the filter still matches {jobs}. A cancel misses jobs that arrive later; repeat it to include them."
+                $"raftqueue: the filter still matches {jobs}. Repeat the cancel to include jobs that arrived or failed later."
             );
         }
         catch (RaftQueueException exception)

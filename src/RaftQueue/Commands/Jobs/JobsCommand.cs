@@ -53,6 +53,7 @@ internal static class JobsCommand
         Add("cancel", "cancelled", BulkAction.Cancel, "Cancel all matching unfinished jobs, or dead ones with --holds-group.");
         Add("delete", "deleted", BulkAction.Delete, "Delete all matching finished jobs.");
         Add("move", "moved", BulkAction.Move, "Move all matching waiting or dead jobs to another queue.");
+        Add("return", "returned", BulkAction.Return, "Move all matching dead letters back to the queues in which they died.");
         return command;
 
         void Add(string name, string done, BulkAction action, string description) =>

@@ -16,20 +16,8 @@ internal static class QueuesCommand
             run.ShowListAsync("v1/queues", "queues", ClientJson.Default.QueueInfo, WriteTable)
         );
         var force = new Option<bool>("--force") { Description = "Delete the queue even if it has unfinished jobs." };
-        command.Add(
-            BuildChange("purge", "Delete all jobs in a queue that are not leased.", static async (run, queue) =>
-                await run.Client.Administration.PurgeQueueAsync(queue) is { } id
-                    ? await OperationCommand.FollowAsync(run, id)
-                    : null
-            )
-        );
-        command.Add(
-            BuildChange("redrive", "Make the dead jobs in a queue ready again.", static async (run, queue) =>
-                await run.Client.Administration.RedriveQueueAsync(queue) is { } id
-                    ? await OperationCommand.FollowAsync(run, id)
-                    : null
-            )
-        );
+        command.Add(BuildPurge());
+        command.Add(BuildRedrive());
         command.Add(
             BuildChange(
                 "pause",
@@ -58,12 +46,59 @@ internal static class QueuesCommand
         return command;
     }
 
+    private static Command BuildPurge()
+    {
+        var question = new BulkQuestion("Delete", "deleted");
+        return BuildChange("purge", "Delete all jobs in a queue that are not leased.", PurgeAsync, question.Options);
+
+        async Task<int?> PurgeAsync(ClientCommand run, string queue)
+        {
+            JobState[] states = [.. Enum.GetValues<JobState>().Except([JobState.Unknown, JobState.Leased])];
+            var filter = new JobFilter { Queue = queue, States = states };
+            const string Remark = ", and any that arrive before you answer";
+            if (
+                await question.AskAsync(run, filter, action: null, jobs => $"{Words.Count(jobs, "job")} in {queue}", Remark) is
+                { Exit: { } exit }
+            )
+                return exit;
+            return await run.Client.Administration.PurgeQueueAsync(queue) is { } id
+                ? await OperationCommand.FollowAsync(run, id)
+                : null;
+        }
+    }
+
+    private static Command BuildRedrive()
+    {
+        var question = new BulkQuestion("Retry", "retried");
+        return BuildChange("redrive", "Make the dead jobs in a queue ready again.", RedriveAsync, question.Options);
+
+        async Task<int?> RedriveAsync(ClientCommand run, string queue)
+        {
+            var filter = new JobFilter { Queue = queue };
+            (int? exit, DateTimeOffset? countedAt) = await question.AskAsync(run, filter, BulkAction.Retry, jobs =>
+                $"{Words.Count(jobs, "dead job")} in {queue}"
+            );
+            if (exit is not null)
+                return exit;
+            // Only a bulk retry can leave out the jobs that have died since the count.
+            string? id = countedAt is null
+                ? await run.Client.Administration.RedriveQueueAsync(queue)
+                : await run.Client.Administration.ChangeJobsAsync(filter, BulkAction.Retry, new() { CountedAt = countedAt });
+            return id is null ? null : await OperationCommand.FollowAsync(run, id);
+        }
+    }
+
     /// <summary>Builds a subcommand that modifies one queue.</summary>
     /// <param name="change">Returns the exit code, or null if the queue does not exist.</param>
-    private static Command BuildChange(string name, string description, Func<ClientCommand, string, Task<int?>> change)
+    private static Command BuildChange(
+        string name,
+        string description,
+        Func<ClientCommand, string, Task<int?>> change,
+        params Option[] options
+    )
     {
         var queue = new Argument<string>("QUEUE") { Description = "The queue's name." };
-        return ClientCommand.Build(name, description, [queue], async run =>
+        return ClientCommand.Build(name, description, [queue, .. options], async run =>
         {
             string wanted = run.Parsed.GetValue(queue)!;
             return await change(run, wanted) ?? ExitCode.Fail($"there is no queue {wanted}.");

@@ -10,7 +10,7 @@ from .._options import strings, timestamp
 
 _Finished = Literal["succeeded", "dead", "cancelled"]
 State = Literal["scheduled", "ready", "blocked", "leased", "succeeded", "dead", "cancelled"]
-Action = Literal["cancel", "retry", "delete", "move"]
+Action = Literal["cancel", "retry", "delete", "move", "return"]
 
 
 class BulkFilter(TypedDict, total=False):

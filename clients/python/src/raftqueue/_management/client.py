@@ -212,7 +212,7 @@ class Management(abc.ABC):
         """Starts to cancel, retry, delete or move a queue's jobs that match as in `list_jobs`. Returns the operation's id.
 
         A retry selects only dead jobs, unless `state`, `ids` or `retrying` asks for others. `failed_after`, `failed_before` and
-        `schedule` need cluster version 5.
+        `schedule` need cluster version 5. The action `return` moves dead letters back to the queues in which they died.
 
         Args:
             to: The destination queue of a move.

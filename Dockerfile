@@ -1,9 +1,9 @@
 # Builds RaftQueue and its container image. Requires only Docker.
-# SDK is any image with the .NET 10 SDK and a C compiler, or an image that has a shell and already contains /out/raftqueue.
+# SDK is any image with the .NET 11 SDK and a C compiler, or an image that has a shell and already contains /out/raftqueue.
 # BASE is any image with a shell, glibc, OpenSSL and the time zone database. It does not need .NET.
 # The tests replace both images with local ones; see "What is tested" in docs/operations/docker-compose.md.
-ARG SDK=mcr.microsoft.com/dotnet/sdk:10.0-aot
-ARG BASE=mcr.microsoft.com/dotnet/runtime-deps:10.0
+ARG SDK=mcr.microsoft.com/dotnet/sdk:11.0-aot
+ARG BASE=mcr.microsoft.com/dotnet/runtime-deps:11.0
 
 FROM ${SDK} AS build
 WORKDIR /src

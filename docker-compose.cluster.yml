@@ -71,8 +71,8 @@ services:
     build:
       context: .
       args:
-        SDK: ${RAFTQUEUE_SDK:-mcr.microsoft.com/dotnet/sdk:10.0-aot}
-        BASE: ${RAFTQUEUE_BASE:-mcr.microsoft.com/dotnet/runtime-deps:10.0}
+        SDK: ${RAFTQUEUE_SDK:-mcr.microsoft.com/dotnet/sdk:11.0-aot}
+        BASE: ${RAFTQUEUE_BASE:-mcr.microsoft.com/dotnet/runtime-deps:11.0}
     hostname: node1
     environment: { <<: *node-environment, RaftQueue__NodeId: 1, RaftQueue__Peer: "node1.raft:9090" }
     volumes:

@@ -12,7 +12,7 @@ die() { echo "release: $1" >&2 && exit 1; }
 # Prints NAME/VERSION of each package whose code the program contains. The project's lock file also lists analyzers, and packages
 # that the runtime supersedes.
 bundled_packages() { # bundled_packages PROJECT
-  jq -r '.libraries[] | select(.type == "package").path' "src/$1"/bin/Release/net10.0/*.deps.json
+  jq -r '.libraries[] | select(.type == "package").path' "src/$1"/bin/Release/net11.0/*.deps.json
 }
 
 nuspec_value() { sed -n "s|.*<$2\( [^>]*\)\?>\(.*\)</$2>.*|\2|p" "$1"/*.nuspec; } # nuspec_value DIRECTORY ELEMENT

@@ -10,9 +10,9 @@ systems=("${@:2}")
 cd "$(dirname "$0")/.."
 
 need() { command -v "$1" >/dev/null || { echo "release: '$1' is not on the PATH; install ${2:-$1}" >&2 && exit 1; }; }
-need dotnet "the .NET 10 SDK"
+need dotnet "the .NET 11 SDK"
 need helm "Helm, for example conda-forge's kubernetes-helm"
-need npm "Node.js 20.16 or later with npm"
+need npm "Node.js 26 or later with npm"
 for tool in git jq docker; do need "$tool"; done
 command -v clang >/dev/null || need gcc "gcc or clang"
 [[ "${systems[*]}" != *win-* ]] || need zip

@@ -3,7 +3,7 @@ ARG SDK
 FROM ${SDK} AS sdk
 FROM mambaorg/micromamba:2.9.0 AS micromamba
 
-FROM node:20-bookworm
+FROM node:26-bookworm
 COPY --from=sdk /usr/share/dotnet /usr/share/dotnet
 COPY --from=micromamba /bin/micromamba /usr/local/bin/micromamba
 RUN ln -s /usr/share/dotnet/dotnet /usr/local/bin/dotnet && \

@@ -21,7 +21,7 @@ echo "building the simulator"
 first="$(find ../../src . ../Checkers ../../tests/RaftQueue.TestKit -name '*.cs' -not -path '*/obj/*' -not -path '*/bin/*' -print0 |
   LC_ALL=C sort -z | xargs -0 cat | sha256sum | cut -c1-12)"
 limit=$((10 * hundreds + 30))
-timeout --foreground "${limit}m" dotnet bin/Release/net10.0/RaftQueue.Simulation.dll \
+timeout --foreground "${limit}m" dotnet bin/Release/net11.0/RaftQueue.Simulation.dll \
   --corpus seeds.txt --property "$((20 * hundreds))" --slow "$((4 * hundreds))" --waiting "$((8 * hundreds))" \
   --messages "$((8 * hundreds))" --replay "$((16#$first))" --seeds "$seeds" --first "$((16#$first))"
 code=$?

@@ -8,7 +8,8 @@ cd "$(dirname "$0")/../.." || exit 1
 options=("$@")
 
 conforms() { # conforms SOURCE-DIRECTORY PROGRAM-DIRECTORY
-  RAFTQUEUE_PUBLISHED="$2" "$1/tests/integration/conformance/run.sh" "${options[@]}" 2>&1 | sed -u '/^ok /d; s/^/        /'
+  RAFTQUEUE_PUBLISHED="$2" tests/scripts/with-sdk.sh "$1" tests/integration/conformance/run.sh "${options[@]}" 2>&1 |
+    sed -u '/^ok /d; s/^/        /'
 }
 
 previous="$(tests/scripts/previous-release.sh program)" || abort "the previous release builds"

@@ -12,7 +12,8 @@ replay=jepsen-style-tests/compatibility/Replay
 log="$scratch/build.log"
 
 hash_logs() { # hash_logs NAME SOURCE-DIRECTORY CONFIGURATION
-  dotnet "$2/$replay/bin/$3/net10.0/RaftQueue.Replay.dll" "$scratch/logs" >"$scratch/$1" && [ -s "$scratch/$1" ]
+  tests/scripts/with-sdk.sh "$2" dotnet run --no-build -c "$3" --project "$replay" -- "$scratch/logs" >"$scratch/$1" &&
+    [ -s "$scratch/$1" ]
 }
 
 differs() { # differs NAME NAME: prints the first entry of each log after which the hashes differ
@@ -39,12 +40,12 @@ previous="$(tests/scripts/previous-release.sh)" || abort "the previous release i
 [ -n "$version" ] || version="$(newest_version "$previous")"
 mkdir -p "$previous/$replay" && cp -p "$replay"/*.cs{,proj} "$previous/$replay"
 {
-  dotnet build "$previous/$replay" -c Release -v q -nologo -p:RestoreLockedMode=false &&
+  tests/scripts/with-sdk.sh "$previous" dotnet build "$replay" -c Release -v q -nologo -p:RestoreLockedMode=false &&
     tests/scripts/build.sh "$replay" && tests/scripts/build.sh jepsen-style-tests/Simulation &&
     jepsen-style-tests/mutants/build.sh "$replay"
 } >"$log" 2>&1 || abort "the programs build" "$log"
 
-dotnet jepsen-style-tests/Simulation/bin/Release/net10.0/RaftQueue.Simulation.dll --fixed "$seeds" --save-logs "$scratch/logs" \
+dotnet jepsen-style-tests/Simulation/bin/Release/net11.0/RaftQueue.Simulation.dll --fixed "$seeds" --save-logs "$scratch/logs" \
   --log-version "$version" || abort "the logs are simulated"
 RAFTQUEUE_SAVE_LOGS="$scratch/logs" RAFTQUEUE_LOG_VERSION="$version" \
   dotnet test tests/RaftQueue.Jobs.Tests -c Release ${RAFTQUEUE_BUILT:+--no-build} --filter PermitLoanTests >"$log" 2>&1 &&

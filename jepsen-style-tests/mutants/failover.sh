@@ -24,8 +24,8 @@ done
 schedule="after 1s kill followers for 1.5s$(printf '; after 4s kill followers for 1.5s%.0s' {1..5})"
 RAFTQUEUE_MUTANT=CutOffLeaderCommits check "a node that confirms before it replicates is detected" \
   detects "A write is confirmed only when a majority" --shrink 0 --schedule "$schedule" \
-  --program out/mutants/src/RaftQueue/bin/Mutants/net10.0/raftqueue
-worker=(--application "'$PWD/out/mutants/$application/bin/Mutants/net10.0/RaftQueue.Failover.Application'")
+  --program out/mutants/src/RaftQueue/bin/Mutants/net11.0/raftqueue
+worker=(--application "'$PWD/out/mutants/$application/bin/Mutants/net11.0/RaftQueue.Failover.Application'")
 RAFTQUEUE_WORKER_MUTANT=AckBeforeHandlerEnds check "a worker that acks before its handler ends is detected" \
   detects "A job succeeds only when its handler has finished" --shrink 0 --seconds 10 "${worker[@]}"
 RAFTQUEUE_WORKER_MUTANT=AckBatchBackwards check "the backward acks of an ordered batch are detected" \

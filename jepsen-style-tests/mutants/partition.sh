@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../.." || exit 1
 
 run() { # run MUTANT OPTION…
   RAFTQUEUE_MUTANT="$1" jepsen-style-tests/faults/partition/run.sh \
-    --program out/mutants/src/RaftQueue/bin/Mutants/net10.0/raftqueue "${@:2}"
+    --program out/mutants/src/RaftQueue/bin/Mutants/net11.0/raftqueue "${@:2}"
 }
 
 detects() { # detects PROPERTY MUTANT SHARDS [SCHEDULE]

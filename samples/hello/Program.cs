@@ -15,5 +15,5 @@ public sealed record Greeting(string Name);
 public sealed class GreetingHandler : IJobHandler<Greeting>
 {
     public Task HandleAsync(Greeting job, JobContext context, CancellationToken cancellationToken) =>
-        Console.Out.WriteLineAsync($"Hello, {job.Name}!");
+        Console.Out.WriteLineAsync($"Hello, {job.Name}!", cancellationToken);
 }

@@ -86,7 +86,7 @@ public readonly record struct JsonText
 
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     private static JsonTypeInfo<T> GetReflectedInfo<T>(JsonSerializerOptions? options) =>
-        (JsonTypeInfo<T>)PayloadOptions(options ?? DefaultOptions).GetTypeInfo(typeof(T));
+        PayloadOptions(options ?? DefaultOptions).GetTypeInfo<T>();
 
     /// <summary>Serializes a job's payload with the properties of its runtime type.</summary>
     internal static JsonText FromPayload<T>(T payload, JsonSerializerOptions? options)

@@ -181,7 +181,7 @@ internal sealed partial class NodeLifetime(
     {
         // A deployment can delete the directory, and writes to its open files would still succeed.
         while (!node.Ended.IsCompleted && directory.HasData)
-            await Task.WhenAny(node.Ended, Task.Delay(DirectoryCheckInterval)).ConfigureAwait(false);
+            await ((Task)node.Ended).WaitAsync(DirectoryCheckInterval).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Exception? failure = node.Ended.IsCompleted
             ? await node.Ended.ConfigureAwait(false)
             : new DirectoryNotFoundException("The data directory was deleted or moved.");

@@ -183,7 +183,7 @@ public sealed class ApiTests(SteadyCluster cluster)
         string index = headers.TryGetValues("RaftQueue-Index", out IEnumerable<string>? values) ? values.Single() : "0:0";
         return new ApiResponse(
             reply.StatusCode,
-            JsonDocument.Parse(await reply.Content.ReadAsStringAsync()).RootElement,
+            JsonElement.Parse(await reply.Content.ReadAsStringAsync()),
             long.Parse(index.Split(':')[1], System.Globalization.CultureInfo.InvariantCulture),
             headers.Location?.ToString(),
             headers.Contains("Idempotency-Replayed")

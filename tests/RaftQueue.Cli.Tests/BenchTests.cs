@@ -90,7 +90,7 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
             "--json"
         );
         Assert.Equal(1, result.Code); // no job was processed
-        JsonElement report = JsonDocument.Parse(result.Output).RootElement;
+        JsonElement report = JsonElement.Parse(result.Output);
         Assert.Equal(0, report.GetProperty("jobs").GetInt64());
         Assert.True(report.GetProperty("rejected").GetInt64() > 0);
         Assert.Equal(0, report.GetProperty("unknown").GetInt64());
@@ -113,7 +113,7 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
             "20",
             "--json"
         );
-        JsonElement report = JsonDocument.Parse(result.Output).RootElement;
+        JsonElement report = JsonElement.Parse(result.Output);
         Assert.Equal((20, 0), (report.GetProperty("jobs").GetInt32(), report.GetProperty("unknown").GetInt32()));
     }
 
@@ -122,7 +122,7 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
     {
         using var scratch = new Scratch();
         Run.Result result = await Run.ToEndAsync("bench", "disk", scratch.Directory, "--seconds", "0.1", "--json");
-        JsonElement report = JsonDocument.Parse(result.Ok()).RootElement;
+        JsonElement report = JsonElement.Parse(result.Ok());
         Assert.True(report.GetProperty("writes").GetInt64() > 0);
         Assert.True(report.GetProperty("p50Ms").GetDouble() > 0);
         Assert.True(report.GetProperty("maxMs").GetDouble() >= report.GetProperty("p99Ms").GetDouble());

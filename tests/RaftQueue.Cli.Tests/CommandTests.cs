@@ -237,10 +237,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         string lines = string.Concat(Enumerable.Range(1, 2500).Select(i => $"{i}\n"));
         Run.Result result = await cluster.CommandWithInputAsync(lines, "enqueue", "lines", "-", "--json");
         Assert.Contains("2500 jobs enqueued", result.Error, StringComparison.Ordinal);
-        string[] ids =
-        [
-            .. result.Ok().Split('\n').Select(line => JsonDocument.Parse(line).RootElement.GetProperty("id").GetString()!),
-        ];
+        string[] ids = [.. result.Ok().Split('\n').Select(line => JsonElement.Parse(line).GetProperty("id").GetString()!)];
         Assert.Equal(2500, ids.Distinct().Count());
         Assert.Equal(ids.Order(StringComparer.Ordinal), ids);
         Assert.Equal("1", (await cluster.JsonAsync("job", ids[0])).GetProperty("payload").GetRawText());

@@ -133,6 +133,6 @@ public sealed class EarlierDirectoryTests : IDisposable
         Assert.True(await Run.ExitAsync(node) == 0, await output);
 
         async Task<JsonElement> JobAsync(params string[] command) =>
-            JsonDocument.Parse((await Run.ToEndAsync([.. command, "--server", address, "--json"])).Ok()).RootElement;
+            JsonElement.Parse((await Run.ToEndAsync([.. command, "--server", address, "--json"])).Ok());
     }
 }

@@ -72,7 +72,7 @@ public sealed class FaultTests
             );
             await Run.UntilAsync("some jobs are enqueued", async () => await cluster.CountAsync("load", "ready") > 100);
             Run.Signal(cluster.ProcessOf(await cluster.LeaderAsync()), Run.SigKill);
-            JsonElement report = JsonDocument.Parse((await load).Output).RootElement;
+            JsonElement report = JsonElement.Parse((await load).Output);
             // The only unknown outcomes are the requests in flight and those that the leader accepted while it was exiting.
             Assert.InRange(report.GetProperty("unknown").GetInt64(), 0, 8);
             Assert.Equal(6000, report.GetProperty("jobs").GetInt64() + report.GetProperty("unknown").GetInt64());
@@ -187,7 +187,7 @@ public sealed class FaultTests
             if ((int)response.StatusCode >= 500)
                 return null;
             Assert.Equal(HttpStatusCode.OK, response.StatusCode);
-            return JsonDocument.Parse(await response.Content.ReadAsStringAsync()).RootElement;
+            return JsonElement.Parse(await response.Content.ReadAsStringAsync());
         }
         catch (HttpRequestException)
         {

@@ -14,7 +14,7 @@ public sealed class BatchTests
         {
             if (_servers!.Requests.Count - 1 == _rejectedRequest)
                 return FakeServers.Problem(429, "queue_full");
-            JsonElement body = JsonDocument.Parse(request.Body).RootElement;
+            JsonElement body = JsonElement.Parse(request.Body);
             if (!body.TryGetProperty("jobs", out JsonElement jobs))
                 return FakeServers.Json(201, """{"id":"last","state":"blocked"}""");
             return FakeServers.Json(
@@ -64,13 +64,11 @@ public sealed class BatchTests
         Assert.Equal(["key:0", "key:1", "key"], _servers.Requests.Select(request => request.Key));
         Assert.Equal(
             [1000, 500],
-            _servers
-                .Requests.SkipLast(1)
-                .Select(request => JsonDocument.Parse(request.Body).RootElement.GetProperty("jobs").GetArrayLength())
+            _servers.Requests.SkipLast(1).Select(request => JsonElement.Parse(request.Body).GetProperty("jobs").GetArrayLength())
         );
-        IEnumerable<string?> ids = JsonDocument
+        IEnumerable<string?> ids = JsonElement
             .Parse(_servers.Requests.Last().Body)
-            .RootElement.GetProperty("dependsOn")
+            .GetProperty("dependsOn")
             .EnumerateArray()
             .Select(id => id.GetString());
         Assert.Equal(Enumerable.Range(0, 1500).Select(i => $"job{i}"), ids);

@@ -84,7 +84,7 @@ internal sealed class FakeQueue
         {
             if (request.Path.StartsWith("/v1/queues/", StringComparison.Ordinal))
                 return FakeServers.Json(200, $$$"""{"name":"q","counts":{"ready":{{{_ready.Count}}}}}""");
-            JsonElement body = JsonDocument.Parse(request.Body).RootElement;
+            JsonElement body = JsonElement.Parse(request.Body);
             if (request.Path == "/v1/leases")
                 return FakeServers.Json(200, Lease(body, request.Key));
             return FakeServers.Json(200, $$"""{"results":[{{Finish(body)}}]}""");

@@ -60,7 +60,7 @@ public sealed class SharedRequestTests
                 return FakeServers.Problem(501, "not_implemented");
             if (request.Body.Contains("\"foreign\"", StringComparison.Ordinal))
                 return FakeServers.Problem(403, "forbidden");
-            JsonElement body = JsonDocument.Parse(request.Body).RootElement;
+            JsonElement body = JsonElement.Parse(request.Body);
             if (!body.TryGetProperty("jobs", out JsonElement jobs))
                 return FakeServers.Json(201, Reply(body));
             return FakeServers.Json(201, $$"""{"jobs":[{{string.Join(',', jobs.EnumerateArray().Select(Reply))}}]}""");

@@ -77,9 +77,7 @@ public class LocalCluster : IAsyncLifetime
         Run.ToEndAsync(Environment, input, arguments);
 
     public async Task<JsonElement> JsonAsync(params string[] arguments) =>
-        JsonDocument
-            .Parse((await CommandAsync([.. arguments, "--json"])).Ok(), new JsonDocumentOptions { MaxDepth = 100 })
-            .RootElement;
+        JsonElement.Parse((await CommandAsync([.. arguments, "--json"])).Ok(), new JsonDocumentOptions { MaxDepth = 100 });
 
     /// <summary>Returns the id of the node's most recently started process.</summary>
     public int ProcessOf(int node) =>
@@ -106,7 +104,7 @@ public class LocalCluster : IAsyncLifetime
     {
         foreach (string line in (await CommandAsync("queues", "--json")).Ok().Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
-            JsonElement found = JsonDocument.Parse(line).RootElement;
+            JsonElement found = JsonElement.Parse(line);
             if (found.GetProperty("name").GetString() == queue)
                 return found.GetProperty("counts").GetProperty(state).GetInt64();
         }

@@ -16,7 +16,8 @@ clean_up() { for build in "${!cluster[@]}"; do stop_process "${cluster[$build]}"
 
 build_programs() {
   mkdir "$scratch/source" && git archive "$commit" | tar -x -C "$scratch/source" &&
-    RAFTQUEUE_PUBLISHED="${RAFTQUEUE_EARLIER:-}" "$scratch/source/tests/scripts/publish.sh" "$scratch/earlier" &&
+    RAFTQUEUE_PUBLISHED="${RAFTQUEUE_EARLIER:-}" \
+      tests/scripts/with-sdk.sh "$scratch/source" tests/scripts/publish.sh "$scratch/earlier" &&
     tests/scripts/publish.sh "$scratch/current"
 }
 

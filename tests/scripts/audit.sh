@@ -14,7 +14,7 @@ audit_nuget() { # audit_nuget PROJECT-OR-SOLUTION
 nuget_has_advisories() {
   cat >"$scratch/Vulnerable.csproj" <<'XML'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup>
+  <PropertyGroup><TargetFramework>net11.0</TargetFramework></PropertyGroup>
   <ItemGroup><PackageReference Include="Newtonsoft.Json" Version="11.0.1" /></ItemGroup>
 </Project>
 XML

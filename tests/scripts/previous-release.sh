@@ -12,6 +12,7 @@ select=(head -1)
 read -r version commit < <(grep -v '^#' tests/previous-release.txt | "${select[@]}") ||
   { echo "tests/previous-release.txt does not list that release." >&2 && exit 1; }
 directory="$PWD/out/previous/$commit"
+with_sdk=("$PWD/tests/scripts/with-sdk.sh" "$directory")
 unset RAFTQUEUE_PUBLISHED RAFTQUEUE_BUILT
 
 sources() { # sources DIRECTORY
@@ -20,12 +21,12 @@ sources() { # sources DIRECTORY
   git archive "$commit" | tar -x -C "$1"
 }
 
-program() { tests/scripts/publish.sh "$1"; } # program DIRECTORY
+program() { "${with_sdk[@]}" tests/scripts/publish.sh "$1"; } # program DIRECTORY
 
 embedded() { # embedded DIRECTORY
   local name
   for name in Client Extensions.Hosting Embedded; do
-    dotnet pack "src/RaftQueue.$name" -c Release -v q -nologo -o "$1" -p:PackageVersion="0.0.0-$commit" \
+    "${with_sdk[@]}" dotnet pack "src/RaftQueue.$name" -c Release -v q -nologo -o "$1" -p:PackageVersion="0.0.0-$commit" \
       -p:RestoreLockedMode=false -p:NuGetLockFilePath=obj/suite.lock.json --artifacts-path out/embedded-artifacts
   done
 }

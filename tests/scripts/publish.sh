@@ -8,7 +8,7 @@ mkdir -p "$1"
 if [ -n "${RAFTQUEUE_PUBLISHED:-}" ]; then exec cp -r "$RAFTQUEUE_PUBLISHED/." "$1"; fi
 if [ "${2:-native}" = ordinary ]; then
   "$(dirname "$0")/build.sh" "$(dirname "$0")/../../src/RaftQueue"
-  exec cp -r "$(dirname "$0")/../../src/RaftQueue/bin/Release/net10.0/." "$1"
+  exec cp -r "$(dirname "$0")/../../src/RaftQueue/bin/Release/net11.0/." "$1"
 fi
 system="linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')"
 # The suites do not use debug symbols, which take almost a third of the native compiler's time.

@@ -16,7 +16,7 @@ from pathlib import Path
 REPOSITORY = Path(__file__).resolve().parents[3]
 TOKEN = "python-suite-admin-token-0123456789"
 START_TIMEOUT_SECONDS = 120
-ADVICE = "Install the .NET 10 SDK, or set RAFTQUEUE_PUBLISHED to a directory that contains the raftqueue program."
+ADVICE = "Install the .NET 11 SDK, or set RAFTQUEUE_PUBLISHED to a directory that contains the raftqueue program."
 
 
 def find_or_build() -> str:

@@ -6,7 +6,6 @@ const LONE_SURROGATE = /\p{Surrogate}/u;
 const MAX_PLAIN_DEPTH = 64;
 // An integer below 9e15 is exact. It must not match, because every lease has a fence of 16 digits.
 const MAY_HAVE_LONG_INTEGER = /[:,[\s-](?:9|\d\d)\d{15}/;
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** Copies a value as JSON would. Throws a `TypeError` with the member's path, which begins with `name`, if data would be lost. */
 export function copyValue(value: unknown, name: string): unknown {
@@ -51,15 +50,9 @@ export function copyResult(value: unknown): unknown {
 
 /** Like `JSON.parse`, but an integer whose digits a number would change becomes a `bigint`. */
 export function parseJson(text: string): any {
-  const value = JSON.parse(text);
-  if (!MAY_HAVE_LONG_INTEGER.test(text)) return value;
-  // In Node.js 20, a reviver cannot read the source text.
-  const marker = crypto.randomUUID();
-  const isRounded = (token: string) => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token;
-  const marked = text.replace(STRING_OR_NUMBER, (token) => (isRounded(token) ? `"${marker}${token}"` : token));
-  if (marked.length === text.length) return value;
-  return JSON.parse(marked, (_, each) =>
-    typeof each === "string" && each.startsWith(marker) ? BigInt(each.slice(marker.length)) : each,
+  if (!MAY_HAVE_LONG_INTEGER.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_, value, { source = "" }: { source?: string } = {}) =>
+    /^-?\d{16,}$/.test(source) && String(value) !== source ? BigInt(source) : value,
   );
 }
 

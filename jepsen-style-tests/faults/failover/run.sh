@@ -92,11 +92,13 @@ build_programs() {
       "$sources/tests/scripts/typescript-client.sh" "$work/typescript" && cp "$suite/application/application.mjs" "$work/typescript"
       ;;
     *)
-      application="'$sources/$suite/application/dotnet/bin/Release/net10.0/RaftQueue.Failover.Application'"
+      application="'$sources/$suite/application/dotnet/bin/Release/net11.0/RaftQueue.Failover.Application'"
       [ -n "$release" ] || { tests/scripts/build.sh "$suite/application/dotnet"; return; }
+      application="'$root/tests/scripts/with-sdk.sh' '$sources' out/failover/RaftQueue.Failover.Application"
       mkdir -p "$sources/$suite/application/dotnet" &&
         cp "$suite"/application/dotnet/*.cs{,proj} "$sources/$suite/application/dotnet" &&
-        RAFTQUEUE_BUILT="" tests/scripts/build.sh "$sources/$suite/application/dotnet"
+        tests/scripts/with-sdk.sh "$sources" \
+          dotnet build "$suite/application/dotnet" -c Release -v q -nologo -p:RestoreLockedMode=false -o out/failover
       ;;
   esac
 }
@@ -105,7 +107,7 @@ echo "building the suite, the application and the server"
 build_programs >"$work/build" 2>&1 9<&- || { tail -20 "$work/build" && echo "0 passed, 1 failed" && exit 1; }
 cd "$from" || exit 1 # the report's path may be relative
 set -m               # The harness gets its own process group, so that an interruption also ends its workers.
-"$root/$suite/bin/Release/net10.0/RaftQueue.Failover" --directory "$work" --program "$program" --application "$application" \
+"$root/$suite/bin/Release/net11.0/RaftQueue.Failover" --directory "$work" --program "$program" --application "$application" \
   --build-options "$build_options" "${options[@]}" </dev/null &
 harness=$!
 set +m

@@ -28,7 +28,7 @@ internal sealed class QueueTrial(Network network, RowResult result, bool withTls
 
     public Application[] Applications { get; } =
     [
-        new("dotnet", network, Network.Clients[0], [$"{Programs}/dotnet/bin/Release/net10.0/RaftQueue.Conformance"]),
+        new("dotnet", network, Network.Clients[0], [$"{Programs}/dotnet/bin/Release/net11.0/RaftQueue.Conformance"]),
         new("python", network, Network.Clients[1], ["/usr/bin/python3", $"{Programs}/python/program.py", "asyncio"]),
         new("typescript", network, Network.Clients[2], ["node", $"{result.Scratch}/typescript/program.mjs"]),
     ];

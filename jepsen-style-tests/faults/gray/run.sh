@@ -45,7 +45,7 @@ unset {http,all}_proxy {HTTP,ALL}_PROXY
 # `ip netns exec` creates a mount namespace, so only the harness and its children see these files.
 touch "$scratch/report"
 ip netns exec "$net" sh -ec 'for file in resolv.conf nsswitch.conf; do mount --bind "$0/$file" "/etc/$file"; done; exec "$@"' \
-  "$scratch" "$suite/bin/Release/net10.0/RaftQueue.Gray" "$scratch" "$net" "$@" >"$scratch/report" &
+  "$scratch" "$suite/bin/Release/net11.0/RaftQueue.Gray" "$scratch" "$net" "$@" >"$scratch/report" &
 harness=$!
 tail -n +1 -s 0.2 -f --pid "$harness" "$scratch/report" &
 wait "$harness"

@@ -13,4 +13,4 @@ work="$(mktemp -d)"
 trap '[ $? -eq 1 ] || rm -rf "$work"' EXIT # the logs of a failed run are kept
 { ../../../tests/scripts/build.sh . && ../../../tests/scripts/publish.sh "$work/program"; } \
   >"$work/build" 2>&1 || { cat "$work/build"; echo "0 passed, 1 failed"; exit 1; }
-bin/Release/net10.0/RaftQueue.Memory "$work/program/raftqueue" "$work" "$@"
+bin/Release/net11.0/RaftQueue.Memory "$work/program/raftqueue" "$work" "$@"

@@ -24,7 +24,7 @@ internal sealed class Producer : IDisposable
         Attempts = trial.NewLedger();
         string[] command = language switch
         {
-            ".NET" => [$"{Programs}/dotnet/bin/Release/net10.0/RaftQueue.Conformance"],
+            ".NET" => [$"{Programs}/dotnet/bin/Release/net11.0/RaftQueue.Conformance"],
             "Python" => ["/usr/bin/python3", $"{Programs}/python/program.py", "asyncio"],
             _ => ["node", $"{trial.Scratch}/typescript/program.mjs"],
         };

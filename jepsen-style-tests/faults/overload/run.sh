@@ -57,7 +57,7 @@ unset {http,https,all}_proxy {HTTP,HTTPS,ALL}_PROXY
 
 touch "$scratch/report"
 # Unlike `ip netns exec`, nsenter leaves the control groups mounted.
-nsenter --net="/run/netns/$net" "$suite/bin/Release/net10.0/RaftQueue.Overload" "$scratch" "$hierarchy/$net" "$@" \
+nsenter --net="/run/netns/$net" "$suite/bin/Release/net11.0/RaftQueue.Overload" "$scratch" "$hierarchy/$net" "$@" \
   >"$scratch/report" &
 harness=$!
 tail -n +1 -s 0.2 -f --pid "$harness" "$scratch/report" &

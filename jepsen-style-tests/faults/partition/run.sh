@@ -92,7 +92,7 @@ else
   options=(--network "$net" --program "$publish/raftqueue" "${options[@]}")
 fi
 cd "$from" || exit 1 # the report's path may be relative
-"${start[@]}" "$root/jepsen-style-tests/faults/partition/bin/Release/net10.0/RaftQueue.Partition" \
+"${start[@]}" "$root/jepsen-style-tests/faults/partition/bin/Release/net11.0/RaftQueue.Partition" \
   --directory "$work/nodes" "${options[@]}" &
 harness=$!
 wait "$harness"

@@ -37,7 +37,7 @@ publish "$scratch/program"
 
 # Killed .NET processes and the controls leave temporary files.
 TMPDIR="$scratch" "${isolated[@]}" sh -c 'ip link set lo up && exec "$@"' _ \
-  "$suite/bin/Release/net10.0/RaftQueue.PowerLoss" "$scratch/program/raftqueue" "$scratch" "$@" &
+  "$suite/bin/Release/net11.0/RaftQueue.PowerLoss" "$scratch/program/raftqueue" "$scratch" "$@" &
 harness=$!
 trap '{ kill -9 "$harness" && wait "$harness"; } 2>/dev/null; interrupted 130' INT TERM HUP
 wait "$harness"

@@ -27,7 +27,7 @@ if [ "$*" = --next ]; then
 exec env RAFTQUEUE_TEST_NEXT_VERSION=make-my-data-unreadable "$work/current/raftqueue" "\$@"
 EOF
   chmod +x "$work/next"
-  "$suite/bin/Release/net10.0/RaftQueue.Upgrade" "$work/current/raftqueue" "$work/next" test-only "$work"
+  "$suite/bin/Release/net11.0/RaftQueue.Upgrade" "$work/current/raftqueue" "$work/next" test-only "$work"
   exit
 fi
 

@@ -27,7 +27,7 @@ internal static class ValueSerializer
         info.Options is { IsReadOnly: true, TypeInfoResolver: not CheckingResolver } options
         && options.TryGetTypeInfo(typeof(T), out JsonTypeInfo? resolved)
         && resolved == info
-            ? (JsonTypeInfo<T>)WithChecks(options).GetTypeInfo(typeof(T))
+            ? WithChecks(options).GetTypeInfo<T>()
             : info;
 
     /// <exception cref="NotSupportedException">The value would lose data. The message names the member.</exception>

@@ -18,7 +18,7 @@ public static partial class Rfc3339
 
     /// <summary>The platform's parsers accept more than RFC 3339, such as a time without an offset.</summary>
     [GeneratedRegex(
-        @"^\d{4}-\d\d-\d\dT\d\d:\d\d:([0-5]\d|60)(\.\d+)?(Z|[+-]([01]\d|2[0-3]):[0-5]\d)\z",
+        @"^\d{4}-\d\d-\d\dT([01]\d|2[0-3]):\d\d:([0-5]\d|60)(\.\d+)?(Z|[+-]([01]\d|2[0-3]):[0-5]\d)\z",
         RegexOptions.ExplicitCapture,
         matchTimeoutMilliseconds: Timeout.Infinite
     )]

@@ -43,9 +43,16 @@ internal static class ControlMessageCodec
     public static void Encode<T>(T message, IBufferWriter<byte> output)
         where T : IControlMessage<T>
     {
-        var writer = new MessagePackWriter(output);
-        writer.WriteMessage(message);
-        writer.Flush();
+        var writer = new MessagePackWriter();
+        try
+        {
+            writer.WriteMessage(message);
+            writer.WriteTo(output);
+        }
+        finally
+        {
+            writer.Dispose();
+        }
     }
 
     /// <summary>
@@ -72,6 +79,10 @@ internal static class ControlMessageCodec
             // The reader reports a wrong type, truncated input, and numbers or lengths that are too large with these exceptions.
             message = null;
             return false;
+        }
+        finally
+        {
+            reader.Dispose();
         }
     }
 
@@ -107,21 +118,21 @@ internal static class ControlMessageCodec
             ? count
             : throw new MessagePackSerializationException("the array is too short or too long");
 
-    public static byte[] ReadBinary(this ref MessagePackReader reader) => reader.ReadBytes()?.ToArray() ?? [];
-
     /// <summary>Writes flags as a binary value with one byte per flag.</summary>
     public static void WriteFlags(this ref MessagePackWriter writer, IReadOnlyList<bool> flags) =>
-        writer.Write(flags.Select(static flag => flag ? (byte)1 : (byte)0).ToArray());
+        writer.WriteBinary(flags.Select(static flag => flag ? (byte)1 : (byte)0).ToArray());
 
     public static bool[] ReadFlags(this ref MessagePackReader reader) =>
-        reader.ReadBytes() is { } bytes
-            ? Array.ConvertAll(bytes.ToArray(), static value => value == 1)
-            : throw new MessagePackSerializationException("the flags are missing");
+        Array.ConvertAll(reader.ReadBinary(), static value => value == 1);
 
     /// <summary>Strings from peers may be logged, so they must be bounded, valid UTF-8, and free of control characters.</summary>
     public static string ReadText(this ref MessagePackReader reader)
     {
-        if (reader.ReadStringSequence() is { Length: <= Handshake.MaxTextBytes } utf8 && Utf8.IsValid(utf8.ToArray()))
+        if (
+            reader.ReadStringHeader() is <= Handshake.MaxTextBytes and int length
+            && reader.ReadRaw(length) is var utf8
+            && Utf8.IsValid(utf8)
+        )
         {
             string text = Encoding.UTF8.GetString(utf8);
             if (!text.Any(char.IsControl))

@@ -65,14 +65,14 @@ public sealed record BootstrapResponse : IControlMessage<BootstrapResponse>
 
     void IControlMessage<BootstrapResponse>.WriteFields(ref MessagePackWriter writer)
     {
-        writer.Write(Incarnation.Value);
-        writer.Write(ClusterId);
-        writer.Write(Shards);
-        writer.Write(MembersDigest);
+        writer.WriteUInt64(Incarnation.Value);
+        writer.WriteString(ClusterId);
+        writer.WriteInt32(Shards);
+        writer.WriteUInt64(MembersDigest);
         writer.WriteFlags(BlankShards);
         writer.WriteArrayHeader(States.Count);
         foreach (ulong state in States)
-            writer.Write(state);
+            writer.WriteUInt64(state);
     }
 
     bool IControlMessage<BootstrapResponse>.IsValid() =>

@@ -42,8 +42,8 @@ internal sealed record GoodbyeMessage(GoodbyeMessage.Cause Why, string Reason) :
 
     public void WriteFields(ref MessagePackWriter writer)
     {
-        writer.Write((byte)Why);
-        writer.Write(Reason);
+        writer.WriteByte((byte)Why);
+        writer.WriteString(Reason);
     }
 
     public bool IsValid() => true;

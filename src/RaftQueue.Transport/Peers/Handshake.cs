@@ -127,25 +127,25 @@ public sealed record Handshake : IControlMessage<Handshake>
 
     void IControlMessage<Handshake>.WriteFields(ref MessagePackWriter writer)
     {
-        writer.Write(ClusterId);
-        writer.Write(MinClusterVersion);
-        writer.Write(MaxClusterVersion);
-        writer.Write(ReleaseVersion);
-        writer.Write(Shards);
-        writer.Write(Durability);
-        writer.Write(HeartbeatMs);
-        writer.Write(ElectionTimeoutMs);
-        writer.Write(Node.Value);
-        writer.Write(Incarnation.Value);
-        writer.Write(Target.Value);
-        writer.Write(Blank);
-        writer.Write(HttpAddress);
-        writer.Write(PeerAddress);
-        writer.Write(Process);
-        writer.Write(HasFinalHashes);
-        writer.Write(HasFinalIds);
-        writer.Write(FoundingId);
-        writer.Write(ListsTarget);
+        writer.WriteString(ClusterId);
+        writer.WriteByte(MinClusterVersion);
+        writer.WriteByte(MaxClusterVersion);
+        writer.WriteString(ReleaseVersion);
+        writer.WriteInt32(Shards);
+        writer.WriteString(Durability);
+        writer.WriteInt32(HeartbeatMs);
+        writer.WriteInt32(ElectionTimeoutMs);
+        writer.WriteInt32(Node.Value);
+        writer.WriteUInt64(Incarnation.Value);
+        writer.WriteInt32(Target.Value);
+        writer.WriteBoolean(Blank);
+        writer.WriteString(HttpAddress);
+        writer.WriteString(PeerAddress);
+        writer.WriteUInt64(Process);
+        writer.WriteBoolean(HasFinalHashes);
+        writer.WriteBoolean(HasFinalIds);
+        writer.WriteUInt64(FoundingId);
+        writer.WriteBoolean(ListsTarget);
     }
 
     public bool IsValid() => Node.Value > 0 && Target.Value >= 0;

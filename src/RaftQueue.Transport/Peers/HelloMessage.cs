@@ -24,10 +24,10 @@ internal sealed record HelloMessage(ConnectionPurpose Purpose, bool ReplacesExis
 
     public void WriteFields(ref MessagePackWriter writer)
     {
-        writer.Write((byte)Purpose);
-        writer.Write(ReplacesExisting);
+        writer.WriteByte((byte)Purpose);
+        writer.WriteBoolean(ReplacesExisting);
         writer.WriteMessage(Handshake);
-        writer.Write(WantsMtuProbe);
+        writer.WriteBoolean(WantsMtuProbe);
     }
 
     public bool IsValid() => Handshake.IsValid();

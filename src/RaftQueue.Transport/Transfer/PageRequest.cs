@@ -29,9 +29,9 @@ internal sealed record PageRequest(PageName[] Names) : IControlMessage<PageReque
         foreach (PageName name in Names)
         {
             writer.WriteArrayHeader(NameFieldCount);
-            writer.Write(name.Level);
-            writer.Write(name.Number);
-            writer.Write(name.Hash);
+            writer.WriteInt32(name.Level);
+            writer.WriteUInt32(name.Number);
+            writer.WriteUInt64(name.Hash);
         }
     }
 

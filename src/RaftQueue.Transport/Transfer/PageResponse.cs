@@ -24,7 +24,7 @@ internal sealed record PageResponse(IReadOnlyList<bool> Found, ReadOnlyMemory<by
     public void WriteFields(ref MessagePackWriter writer)
     {
         writer.WriteFlags(Found);
-        writer.Write(Contents.Span);
+        writer.WriteBinary(Contents.Span);
     }
 
     public bool IsValid() => Contents.Length <= TransferLimits.MaxContentBytes;

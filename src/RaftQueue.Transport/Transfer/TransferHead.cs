@@ -34,8 +34,8 @@ internal sealed record TransferHead(TransferOutcome Outcome, ReadOnlyMemory<byte
 
     public void WriteFields(ref MessagePackWriter writer)
     {
-        writer.Write((byte)Outcome);
-        writer.Write(Info.Span);
+        writer.WriteByte((byte)Outcome);
+        writer.WriteBinary(Info.Span);
     }
 
     public bool IsValid() => Info.Length <= TransferLimits.MaxInfoBytes;

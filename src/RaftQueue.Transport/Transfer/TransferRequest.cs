@@ -16,8 +16,8 @@ internal sealed record TransferRequest(ShardId Shard, LogIndex AtLeast) : IContr
 
     public void WriteFields(ref MessagePackWriter writer)
     {
-        writer.Write(Shard.Value);
-        writer.Write(AtLeast.Value);
+        writer.WriteUInt16(Shard.Value);
+        writer.WriteInt64(AtLeast.Value);
     }
 
     public bool IsValid() => AtLeast >= LogIndex.Zero;

@@ -52,9 +52,12 @@ internal sealed class ResumeStateFile
     /// <summary>Passes the file's changes to the worker until the command has ended, and then its final content.</summary>
     public async Task WatchAsync(Task command)
     {
-        while (await Task.WhenAny(command, Task.Delay(PollInterval)) != command)
-            Check(isFinal: false);
-        Check(isFinal: true);
+        for (bool isFinal = false; !isFinal; Check(isFinal))
+        {
+            // The caller awaits the command too, and handles its failure.
+            await command.WaitAsync(PollInterval).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            isFinal = command.IsCompleted;
+        }
     }
 
     private void Check(bool isFinal)

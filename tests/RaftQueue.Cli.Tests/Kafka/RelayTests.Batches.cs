@@ -20,7 +20,7 @@ public sealed partial class RelayTests
         Assert.Equal(
             large,
             records
-                .Where(record => !JsonDocument.Parse(record.Value).RootElement.TryGetProperty("error", out _))
+                .Where(record => !JsonElement.Parse(record.Value).TryGetProperty("error", out _))
                 .Select(record => MockKafka.Header(record, "job"))
                 .Distinct()
         );

@@ -41,7 +41,7 @@ public sealed partial class RelayTests(TokenCluster cluster) : IClassFixture<Tok
         Assert.All(records, record => Assert.StartsWith("ends/", record.Key, StringComparison.Ordinal));
         // Use the first record, because the relay may deliver a job twice.
         Message<string, string> dead = records.First(record => record.Key == $"ends/{jobs[1]}");
-        JsonElement value = JsonDocument.Parse(dead.Value).RootElement;
+        JsonElement value = JsonElement.Parse(dead.Value);
         Assert.Equal(
             (jobs[1], "dead", "no such address"),
             (value.GetProperty("id").GetString(), value.GetProperty("state").GetString(), value.GetProperty("error").GetString())
@@ -128,7 +128,7 @@ public sealed partial class RelayTests(TokenCluster cluster) : IClassFixture<Tok
         await next.WaitForOutputAsync("Sent all 11 finished jobs that the cluster retains, 10 of them from that period");
         IReadOnlyList<Message<string, string>> records = await _kafka.ReadAsync("gap", records => records.Count >= 12);
         Assert.Empty(missed.Except(records.Select(record => record.Key["gap/".Length..])));
-        Assert.Equal("""{"n":1.0}""", JsonDocument.Parse(records[^1].Value).RootElement.GetProperty("payload").GetRawText());
+        Assert.Equal("""{"n":1.0}""", JsonElement.Parse(records[^1].Value).GetProperty("payload").GetRawText());
         using Relay first = Start("gap-from-the-beginning", "--queue", "gap");
         await first.WaitForOutputAsync("11 jobs that finished before");
     }
@@ -159,9 +159,9 @@ public sealed partial class RelayTests(TokenCluster cluster) : IClassFixture<Tok
         );
         Assert.Equal(
             ["finishedAt", "id", "queue", "state", "version"],
-            JsonDocument
+            JsonElement
                 .Parse(records.First(record => record.Key == $"large/{jobs[1]}").Value)
-                .RootElement.EnumerateObject()
+                .EnumerateObject()
                 .Select(member => member.Name)
                 .Order()
         );

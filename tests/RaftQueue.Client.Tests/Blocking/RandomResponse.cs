@@ -7,6 +7,7 @@ internal sealed class RandomResponse
 {
     private readonly Random _random;
     private readonly StringBuilder _text = new();
+    private bool _allowsBareLineFeeds = true; // Only in the head.
 
     public RandomResponse(Random random)
     {
@@ -50,6 +51,7 @@ internal sealed class RandomResponse
 
     private void Chunks(string body)
     {
+        _allowsBareLineFeeds = false;
         for (int start = 0; ; )
         {
             int size = Math.Min(body.Length - start, 1 + _random.Next(1 << _random.Next(16)));
@@ -80,7 +82,7 @@ internal sealed class RandomResponse
     private void Header(string name, string value) =>
         Line(RandomCase($"{name}:{Pick(" ", " ", "", " \t", "\r\n ")}{value}{Pick("", " ")}"));
 
-    private void Line(string text) => _text.Append(text).Append(Pick("\r\n", "\r\n", "\r\n", "\n"));
+    private void Line(string text) => _text.Append(text).Append(_allowsBareLineFeeds && _random.Next(4) == 0 ? "\n" : "\r\n");
 
     private string RandomCase(string text) => Pick(text, text.ToLowerInvariant(), text.ToUpperInvariant());
 

@@ -111,10 +111,7 @@ public sealed class JobRoutingTests
         await queue.Client.EnqueueAsync("q", notice);
         await queue.Client.EnqueueAsync<object>("q", notice);
         await queue.Client.EnqueueAsync("q", NewJob.Of(notice));
-        await queue.Client.EnqueueAsync(
-            "q",
-            NewJob.Of(notice, (JsonTypeInfo<Notice>)JsonSerializerOptions.Web.GetTypeInfo(typeof(Notice)))
-        );
+        await queue.Client.EnqueueAsync("q", NewJob.Of(notice, JsonSerializerOptions.Web.GetTypeInfo<Notice>()));
         await queue.RunDueJobsAsync();
         Assert.Equal(Enumerable.Repeat((typeof(UrgentNotice), (object)notice), 4), _runs);
     }

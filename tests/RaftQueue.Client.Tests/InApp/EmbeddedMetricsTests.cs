@@ -88,7 +88,7 @@ public sealed class EmbeddedMetricsTests
             from file in Directory.GetFiles(AppContext.BaseDirectory, "RaftQueue.*.dll")
             where !file.EndsWith(".Tests.dll", StringComparison.Ordinal)
             from reference in Assembly.LoadFrom(file).GetReferencedAssemblies()
-            where reference.Name!.Split('.')[0] is "System" or "Microsoft" && reference.Version!.Major > 10
+            where reference.Name!.Split('.')[0] is "System" or "Microsoft" && reference.Version!.Major > 11
             select $"{Path.GetFileName(file)}: {reference.Name}"
         );
 

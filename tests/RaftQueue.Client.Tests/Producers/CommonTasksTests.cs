@@ -97,7 +97,7 @@ public sealed class CommonTasksTests
     public sealed class Mailer : IJobHandler<Mail>
     {
         public Task HandleAsync(Mail job, JobContext context, CancellationToken cancellationToken) =>
-            Console.Out.WriteLineAsync($"Hello, {job.To}");
+            Console.Out.WriteLineAsync($"Hello, {job.To}", cancellationToken);
     }
 
     public sealed class Booker(IBank bank) : IJobHandler<Book, Receipt>

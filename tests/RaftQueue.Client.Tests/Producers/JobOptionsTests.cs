@@ -9,7 +9,7 @@ namespace RaftQueue.Client.Tests;
 public sealed class JobOptionsTests : QueueFixture
 {
     private static readonly Mail Ada = new("ada");
-    private static readonly JsonTypeInfo<Mail> MailInfo = (JsonTypeInfo<Mail>)JsonSerializerOptions.Web.GetTypeInfo(typeof(Mail));
+    private static readonly JsonTypeInfo<Mail> MailInfo = JsonSerializerOptions.Web.GetTypeInfo<Mail>();
 
     private readonly Recorder _sent;
 

@@ -108,7 +108,7 @@ public sealed class StoppingTests : IDisposable
     }
 
     private static bool IsWaiting(FakeRequest request) =>
-        request.Path == "/v1/leases" && JsonDocument.Parse(request.Body).RootElement.GetProperty("waitMs").GetInt32() > 0;
+        request.Path == "/v1/leases" && JsonElement.Parse(request.Body).GetProperty("waitMs").GetInt32() > 0;
 
     private HttpResponseMessage? Stop(HttpResponseMessage? response)
     {

@@ -1,4 +1,3 @@
-using System.Buffers;
 using FsCheck;
 using FsCheck.Fluent;
 using RaftQueue.TestKit;
@@ -59,12 +58,10 @@ public sealed class PackageTests
     public void ThisReaderReadsFloatsOfThePackage() =>
         Prop.ForAll(ArbMap.Default.ArbFor<double>(), number =>
             {
-                var output = new ArrayBufferWriter<byte>();
-                var writer = new Package.MessagePackWriter(output);
-                writer.Write(number);
-                writer.Write((float)number);
-                writer.Flush();
-                var reader = new MessagePackReader(output.WrittenSpan);
+                using var writer = new Package.MessagePackWriter();
+                writer.WriteDouble(number);
+                writer.WriteSingle((float)number);
+                var reader = new MessagePackReader(writer.ToArray());
                 return reader.TryReadDouble(out double whole)
                     && whole.Equals(number)
                     && reader.TryReadDouble(out double single)
@@ -75,11 +72,11 @@ public sealed class PackageTests
 
     private static byte[] Encode(Value value)
     {
-        var output = new ArrayBufferWriter<byte>();
-        var writer = new Package.MessagePackWriter(output);
+        var writer = new Package.MessagePackWriter();
         Write(ref writer, value);
-        writer.Flush();
-        return output.WrittenSpan.ToArray();
+        byte[] bytes = writer.ToArray();
+        writer.Dispose();
+        return bytes;
     }
 
     private static void Write(ref Package.MessagePackWriter writer, Value value)
@@ -90,19 +87,19 @@ public sealed class PackageTests
                 writer.WriteNil();
                 break;
             case Value.Bool flag:
-                writer.Write(flag.Is);
+                writer.WriteBoolean(flag.Is);
                 break;
             case Value.Integer number when number.Is >= 0:
-                writer.Write((ulong)number.Is);
+                writer.WriteUInt64((ulong)number.Is);
                 break;
             case Value.Integer number:
-                writer.Write((long)number.Is);
+                writer.WriteInt64((long)number.Is);
                 break;
             case Value.Text text:
-                writer.Write(text.Is);
+                writer.WriteString(text.Is);
                 break;
             case Value.Bytes bytes:
-                writer.Write(Convert.FromHexString(bytes.Hex));
+                writer.WriteBinary(Convert.FromHexString(bytes.Hex));
                 break;
             case Value.List list:
                 writer.WriteArrayHeader(list.Items.Count);
@@ -124,18 +121,20 @@ public sealed class PackageTests
         switch (reader.NextMessagePackType)
         {
             case Package.MessagePackType.Nil:
-                reader.ReadNil();
+                reader.Skip();
                 return new Value.Nil();
             case Package.MessagePackType.Boolean:
                 return new Value.Bool(reader.ReadBoolean());
             case Package.MessagePackType.Integer:
                 return new Value.Integer(
-                    reader.NextCode >= Package.MessagePackCode.Int8 ? reader.ReadInt64() : reader.ReadUInt64()
+                    reader.TryPeek(out byte code) && code >= Package.MessagePackCode.Int8
+                        ? reader.ReadInt64()
+                        : reader.ReadUInt64()
                 );
             case Package.MessagePackType.String:
                 return new Value.Text(reader.ReadString()!);
             case Package.MessagePackType.Binary:
-                return new Value.Bytes(Convert.ToHexString(reader.ReadBytes()!.Value.ToArray()));
+                return new Value.Bytes(Convert.ToHexString(reader.ReadBinary()));
             case Package.MessagePackType.Array:
                 return new Value.List(ReadItems(ref reader, reader.ReadArrayHeader()));
             case Package.MessagePackType.Map:

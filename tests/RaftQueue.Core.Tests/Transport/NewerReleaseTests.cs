@@ -157,9 +157,9 @@ public sealed class NewerReleaseTests
 
         public void WriteFields(ref MessagePackWriter writer)
         {
-            writer.Write(Required);
-            writer.Write(First);
-            writer.Write(Second);
+            writer.WriteInt32(Required);
+            writer.WriteInt32(First);
+            writer.WriteInt32(Second);
         }
 
         public bool IsValid() => true;

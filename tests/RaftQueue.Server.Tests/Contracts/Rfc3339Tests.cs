@@ -56,7 +56,7 @@ public sealed class Rfc3339Tests
     public void FormattedTimestampsRoundTrip() =>
         Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), number =>
             {
-                long unixMs = number * 118_000L;
+                long unixMs = number * 117_000L;
                 byte[] text = new byte[Rfc3339.Length];
                 Rfc3339.Format(unixMs, text);
                 string expected = DateTimeOffset

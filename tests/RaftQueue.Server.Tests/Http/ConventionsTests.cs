@@ -426,9 +426,9 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal((200, "application/json"), (reply.Status, reply.Message.Content.Headers.ContentType!.MediaType));
         string[] described =
         [
-            .. JsonDocument
+            .. JsonElement
                 .Parse(reply.Body)
-                .RootElement.GetProperty("paths")
+                .GetProperty("paths")
                 .EnumerateObject()
                 .SelectMany(path =>
                     path.Value.EnumerateObject()
@@ -475,7 +475,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
         Reply reply = await node.Http.GetReplyAsync("/openapi/v1.json");
         Assert.DoesNotContain(
             "\"default\"",
-            JsonDocument.Parse(reply.Body).RootElement.GetProperty("components").GetProperty("schemas").GetRawText(),
+            JsonElement.Parse(reply.Body).GetProperty("components").GetProperty("schemas").GetRawText(),
             StringComparison.Ordinal
         );
     }

@@ -114,7 +114,8 @@ if [ -n "$earlier" ]; then
   mkdir "$scratch/source"
   { git archive "$earlier" | tar -x -C "$scratch/source" && build_clients earlier "$scratch/source"; } \
     >"$log" 2>&1 || abort "the clients of $earlier build" "$log"
-  RAFTQUEUE_PUBLISHED="${RAFTQUEUE_EARLIER_PUBLISHED:-}" "$scratch/source/tests/scripts/publish.sh" "$scratch/earlier/bin" \
+  RAFTQUEUE_PUBLISHED="${RAFTQUEUE_EARLIER_PUBLISHED:-}" \
+    tests/scripts/with-sdk.sh "$scratch/source" tests/scripts/publish.sh "$scratch/earlier/bin" \
     >"$log" 2>&1 || abort "the server of $earlier is published" "$log"
 fi
 publish "$scratch/current/bin"

@@ -15,4 +15,4 @@ build=ordinary
 echo "building the suite and the $build program"
 { ../../scripts/build.sh . && ../../scripts/publish.sh "$work/program" "$build"; } \
   >"$work/build" 2>&1 || { cat "$work/build"; echo "0 passed, 1 failed"; exit 1; }
-bin/Release/net10.0/RaftQueue.FailoverTimes "$work/program/raftqueue" "$work" "$@"
+bin/Release/net11.0/RaftQueue.FailoverTimes "$work/program/raftqueue" "$work" "$@"

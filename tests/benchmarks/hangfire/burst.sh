@@ -19,7 +19,7 @@ application=""
 clean_up() { for pid in $application $cluster $database_pid; do stop_process "$pid"; done; }
 
 burst() { # burst STORAGE startup|request FILE: appends the duration in milliseconds to the file, and sets $errors
-  dotnet tests/benchmarks/hangfire/bin/Release/net10.0/RaftQueue.HangfireBurst.dll "$url" "$1" "${address[$1]}" "$2" \
+  dotnet tests/benchmarks/hangfire/bin/Release/net11.0/RaftQueue.HangfireBurst.dll "$url" "$1" "${address[$1]}" "$2" \
     >"$scratch/application.log" 2>&1 &
   application=$!
   await 60 curl -fs -o /dev/null "$url" || abort "the application starts" "$scratch/application.log"

@@ -17,7 +17,7 @@ dotnet build tests/benchmarks/hangfire -c Release -v q -nologo >"$scratch/build.
   abort "the application builds" "$scratch/build.log"
 start_database postgres $((port + 2)) || abort "PostgreSQL starts" "$scratch/postgres.log"
 for storage in embedded postgresql; do
-  dotnet tests/benchmarks/hangfire/bin/Release/net10.0/RaftQueue.HangfireBurst.dll "${url[$storage]}" "$storage" \
+  dotnet tests/benchmarks/hangfire/bin/Release/net11.0/RaftQueue.HangfireBurst.dll "${url[$storage]}" "$storage" \
     "${address[$storage]}" server >"$scratch/$storage.log" 2>&1 &
   applications+=($!)
   await 60 curl -fs -o /dev/null "${url[$storage]}" || abort "the application starts" "$scratch/$storage.log"

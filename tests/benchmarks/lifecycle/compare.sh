@@ -31,7 +31,8 @@ cycle() { # cycle BUILD BATCH: prints jobs per second and the nodes' CPU ticks
 
 mkdir "$scratch/source"
 { git archive "$commit" | tar -x -C "$scratch/source" &&
-  RAFTQUEUE_PUBLISHED="${RAFTQUEUE_EARLIER_PUBLISHED:-}" "$scratch/source/tests/scripts/publish.sh" "$scratch/earlier"; } \
+  RAFTQUEUE_PUBLISHED="${RAFTQUEUE_EARLIER_PUBLISHED:-}" \
+    tests/scripts/with-sdk.sh "$scratch/source" tests/scripts/publish.sh "$scratch/earlier"; } \
   >"$scratch/build.log" 2>&1 || abort "the server of $commit is published" "$scratch/build.log"
 publish "$scratch/current"
 

@@ -119,7 +119,7 @@ internal sealed class Bench(string program, Cluster cluster)
         bench.WaitForExit();
         if (output.Length == 0)
             throw new IOException($"A bench run exited with code {bench.ExitCode} and printed nothing.");
-        return JsonDocument.Parse(output).RootElement;
+        return JsonElement.Parse(output);
     }
 
     public static string Latencies(JsonElement report, string request)

@@ -53,4 +53,4 @@ cd "$(dirname "$0")" || exit 1
   && ../../scripts/publish.sh "$work/program"; } >"$work/build" 2>&1 \
   || { cat "$work/build"; echo "0 passed, 1 failed"; exit 1; }
 if [ -n "$compare" ]; then ./compare.sh "$compare" || { echo "0 passed, 1 failed"; exit 1; }; fi
-bin/Release/net10.0/RaftQueue.Scale "$work/program/raftqueue" "$work" ${options[@]+"${options[@]}"}
+bin/Release/net11.0/RaftQueue.Scale "$work/program/raftqueue" "$work" ${options[@]+"${options[@]}"}

@@ -24,7 +24,7 @@ if [ "$*" = --native ]; then
 else
   build=(build)
   [ -z "${RAFTQUEUE_BUILT:-}" ] || build+=(--no-dependencies --no-incremental) # the tests' build analyzes the libraries
-  worker=(dotnet tests/integration/aot/bin/Release/net10.0/AotWorker.dll)
+  worker=(dotnet tests/integration/aot/bin/Release/net11.0/AotWorker.dll)
   jit=True
 fi
 dotnet "${build[@]}" tests/integration/aot -c Release -v q -nologo -warnaserror -p:RunAnalyzers=true >"$scratch/build.log" 2>&1 ||

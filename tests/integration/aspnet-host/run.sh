@@ -27,7 +27,7 @@ printed() { await 120 grep -qF "$1" "$scratch/app.log"; } # printed TEXT
 
 start_app() { # start_app [ARGUMENT…]
   : >"$scratch/app.log"
-  dotnet tests/integration/aspnet-host/bin/Release/net10.0/WebHost.dll --urls "$url" --shutdownTimeoutSeconds 5 "$@" \
+  dotnet tests/integration/aspnet-host/bin/Release/net11.0/WebHost.dll --urls "$url" --shutdownTimeoutSeconds 5 "$@" \
     >"$scratch/app.log" 2>&1 &
   app_pid=$!
   await 120 enqueue false || abort "the application starts" "$scratch/app.log"

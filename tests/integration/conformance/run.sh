@@ -15,8 +15,7 @@ driver=""
 clean_up() { [ -z "$driver" ] || stop_process "$driver"; }
 
 build_programs() ( # build_programs SOURCE-DIRECTORY DIRECTORY
-  mkdir -p "$2" && cd "$1" &&
-    tests/scripts/build.sh "$suite/dotnet" &&
+  mkdir -p "$2" && tests/scripts/with-sdk.sh "$1" tests/scripts/build.sh "$suite/dotnet" && cd "$1" &&
     tests/scripts/typescript-client.sh "$2/typescript" &&
     cp "$suite"/typescript/*.mjs "$2/typescript" &&
     cp -r clients/python/src "$2/python" &&

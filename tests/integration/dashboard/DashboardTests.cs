@@ -135,9 +135,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
         using var http = new HttpClient();
         await Run.UntilAsync("the node has counted the job", async () =>
         {
-            JsonElement known = JsonDocument
-                .Parse(await http.GetStringAsync(new Uri(cluster.Http(3), "v1/throughput")))
-                .RootElement;
+            JsonElement known = JsonElement.Parse(await http.GetStringAsync(new Uri(cluster.Http(3), "v1/throughput")));
             return known.GetProperty("enqueued").EnumerateArray().Any(count => count.GetInt32() > 0);
         });
         await chromium.VisitAsync(cluster.Http(3), "overview", page =>

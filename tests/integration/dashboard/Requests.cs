@@ -30,6 +30,6 @@ internal static class Requests
         using HttpResponseMessage reply = await http.SendAsync(request);
         string body = await reply.Content.ReadAsStringAsync();
         Assert.True(reply.IsSuccessStatusCode, body);
-        return body.Length == 0 ? default : JsonDocument.Parse(body).RootElement;
+        return body.Length == 0 ? default : JsonElement.Parse(body);
     }
 }

@@ -27,8 +27,8 @@ pack Client Extensions.Hosting Embedded AspNetCore Hangfire Outbox Testing >"$lo
   build empty "" && build quick-start "$scratch/Program.cs" RaftQueue.{Embedded,AspNetCore}@"$version" &&
     build hangfire $here/HangfireProgram.cs RaftQueue.{Embedded,Hangfire,Testing}@"$version" Hangfire.NetCore@1.8.25 &&
     build shop $here/ShopProgram.cs RaftQueue.{Embedded,Hangfire,Outbox}@"$version" Hangfire.NetCore@1.8.25 \
-      Microsoft.{EntityFrameworkCore.{Design,Sqlite},AspNetCore.OpenApi,Extensions.ApiDescription.Server}@10.0.15 &&
-    dotnet tool install dotnet-ef --version 10.0.15 --tool-path "$scratch/tools"
+      Microsoft.{EntityFrameworkCore.{Design,Sqlite},AspNetCore.OpenApi,Extensions.ApiDescription.Server}@11.0.0 &&
+    dotnet tool install dotnet-ef --version 11.0.0 --tool-path "$scratch/tools"
 } >"$log" 2>&1 || abort "the applications build" "$log"
 check "the application gets no exporter" [ -z "$(find "$scratch/quick-start" -name 'OpenTelemetry.Exporter*')" ]
 publish "$scratch/bin"

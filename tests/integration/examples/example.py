@@ -46,7 +46,7 @@ def csharp(code: str) -> list[str]:
 def build_csharp(program: str, directory: Path) -> list[str]:
     (directory / "Program.cs").write_text(program)
     build("dotnet build -c Release --no-restore --no-dependencies -v q -nologo", directory)
-    return ["dotnet", "bin/Release/net10.0/Example.dll"]
+    return ["dotnet", "bin/Release/net11.0/Example.dll"]
 
 
 def python(code: str) -> list[str]:

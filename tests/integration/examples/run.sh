@@ -19,7 +19,7 @@ tests/scripts/build.sh src/RaftQueue.Extensions.Hosting >"$scratch/output" 2>&1 
 cat >"$app/Example.csproj" <<XML
 <Project Sdk="Microsoft.NET.Sdk.Web">
   <PropertyGroup>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
     <Nullable>enable</Nullable>
     <InvariantGlobalization>true</InvariantGlobalization>

@@ -1,21 +1,20 @@
 #!/usr/bin/env bash
-# Tests the TypeScript client with the libraries in package.json, on a current Node.js. The *.test.mjs files run against one node
+# Tests the TypeScript client with the libraries in package.json. The *.test.mjs files run against one node
 # and PostgreSQL, and can import ./support.mjs of the client's own tests.
 #
-# Usage: run.sh [FILE…], where a FILE is the name of a test file. Needs micromamba, curl and postgresql.
+# Usage: run.sh [FILE…], where a FILE is the name of a test file. Needs Node.js, curl and postgresql.
 # Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/nodes.sh
 . tests/scripts/databases.sh
 suite="$PWD/tests/integration/node-apps"
-nodejs="$PWD/out/tools/nodejs-24"
 libraries="$PWD/out/tools/node-apps"
 app="$scratch/app"
 unset RAFTQUEUE_TOKEN_FILE
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port" RAFTQUEUE_TOKEN="admin-token-of-the-node-apps-suite"
 export DATABASE_URL="postgres://shop@127.0.0.1:$((port + 2))/postgres" REPOSITORY="$PWD"
-export PATH="$scratch/bin:$scratch/node_modules/.bin:$nodejs/bin:$PATH"
+export PATH="$scratch/bin:$scratch/node_modules/.bin:$PATH"
 
 clean_up() {
   stop_dev
@@ -31,8 +30,6 @@ install_libraries() {
     cp "$suite/package-lock.json" "$libraries/node_modules/.installed-lock.json"
 }
 
-[ -x "$nodejs/bin/node" ] || quietly micromamba create -y -q -p "$nodejs" --override-channels -c conda-forge nodejs=24 ||
-  abort "micromamba installs Node.js" "$scratch/output"
 quietly install_libraries || abort "npm installs the libraries" "$scratch/output"
 ln -s "$libraries/node_modules" "$scratch"
 

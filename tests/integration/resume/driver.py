@@ -172,7 +172,7 @@ class Import:
 
 def run_all(scratch, port, languages):
     commands = {
-        "dotnet": ["dotnet", SAMPLES / "dotnet/app/bin/Release/net10.0/Imports.dll"],
+        "dotnet": ["dotnet", SAMPLES / "dotnet/app/bin/Release/net11.0/Imports.dll"],
         "python": [sys.executable, SAMPLES / "python/worker.py"],
         "typescript": ["node", scratch / "typescript/worker.mjs"],
     }

@@ -22,7 +22,7 @@ internal sealed class Workers : IDisposable
     {
         string[] program = language switch
         {
-            "dotnet" => [Path.Combine(Folder, "dotnet/bin/Release/net10.0/RaftQueue.ReleaseWorker")],
+            "dotnet" => [Path.Combine(Folder, "dotnet/bin/Release/net11.0/RaftQueue.ReleaseWorker")],
             "python" => ["/usr/bin/python3", Path.Combine(Folder, "worker.py")],
             "typescript" => ["node", Path.Combine(_scripts, "worker.mjs")],
             _ => throw new ArgumentException($"There is no worker in {language}.", nameof(language)),

@@ -108,7 +108,7 @@ public class Sandbox : IDisposable
         if (!Built.Contains(project))
             Run($"MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false tests/scripts/build.sh {project}");
         Built.Add(project);
-        return Path.Combine(Root, project, "bin/Release/net10.0");
+        return Path.Combine(Root, project, "bin/Release/net11.0");
     }
 
     /// <summary>Writes a temporary file, and returns its path.</summary>

@@ -249,7 +249,6 @@ export class JobRun {
     };
     // Waits find their outcomes by position, so the handler must not be able to reorder the original.
     if (job.dependencies) job.dependencies = [...job.dependencies];
-    // In Node.js 20, a literal that adds properties after a spread takes several microseconds for each of them.
     return this.#call.attach(Object.assign(job, members));
   }
 

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { repository } from "./paths.mjs";
 
 const START_TIMEOUT_MS = 120_000;
-const ADVICE = "Install the .NET 10 SDK, or set RAFTQUEUE_PUBLISHED to a directory that contains the raftqueue program.";
+const ADVICE = "Install the .NET 11 SDK, or set RAFTQUEUE_PUBLISHED to a directory that contains the raftqueue program.";
 const token = "admin-token-of-the-typescript-suite";
 
 function findOrBuild() {

@@ -4,7 +4,7 @@
 # follower that receives snapshots, unless their format reveals a truncation.
 # Do: end each snapshot with a checksum, and verify it in RestoreAsync.
 # Seen with DotNext.Net.Cluster 6.12.2 on .NET 10.
-# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
+# Needs the .NET 11 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
@@ -15,7 +15,7 @@ cat > try.csproj <<'EOF'
 <Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup>
     <OutputType>Exe</OutputType>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
     <Nullable>enable</Nullable>
   </PropertyGroup>

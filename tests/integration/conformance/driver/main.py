@@ -3,6 +3,7 @@
 import argparse
 import itertools
 import os
+import re
 import signal
 import sys
 import traceback
@@ -74,8 +75,11 @@ CONCURRENT_TRIALS = 8
 def commands(scratch, suite=SUITE):
     """Returns the command that starts each language's program."""
     python = ["env", f"PYTHONPATH={scratch}/python", sys.executable, suite / "python/program.py"]
+    # An earlier release targets an earlier runtime, which need not be installed.
+    framework = re.search("<TargetFramework>(.*)<", (suite.parents[2] / "Directory.Build.props").read_text())[1]
+    program = suite / f"dotnet/bin/Release/{framework}/RaftQueue.Conformance.dll"
     return {
-        "dotnet": ["dotnet", suite / "dotnet/bin/Release/net10.0/RaftQueue.Conformance.dll"],
+        "dotnet": ["dotnet", "--roll-forward", "Major", program],
         "python-asyncio": [*python, "asyncio"],
         "python-threads": [*python, "threads"],
         "typescript": ["node", scratch / "typescript/program.mjs"],

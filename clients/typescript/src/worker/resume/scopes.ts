@@ -103,7 +103,6 @@ export class Scope {
 }
 
 let storage: AsyncLocalStorage<Scope[]> | undefined;
-let runningInProcess = 0;
 
 /** The scopes of one run whose code is running. */
 export class Scopes {
@@ -154,13 +153,10 @@ export class Scopes {
     const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
     storage ??= hooks && new hooks.AsyncLocalStorage();
     this.#active.add(scope);
-    runningInProcess++;
     try {
       return await (storage ? storage.run([...(storage.getStore() ?? []), scope], action) : action());
     } finally {
       this.#active.delete(scope);
-      // Before Node.js 24, an enabled storage slows down every promise in the process.
-      if (--runningInProcess === 0) storage?.disable();
     }
   }
 }

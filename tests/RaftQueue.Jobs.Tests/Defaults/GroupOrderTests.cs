@@ -120,6 +120,16 @@ public sealed class GroupOrderTests
     }
 
     [Fact]
+    public void ADisplacedJobJoinsTheEndOfItsGroupWhenItGetsANewDueTime()
+    {
+        using var q = new DefaultsShard();
+        JobId[] ids = Events(q, 1, 2, 3);
+        q.Retry(q.Kill(q.Lease()));
+        q.Run(CommandType.Change, Bodies.Change(ids[1], ChangedFields.Schedule, new PlainJob { DelayMs = 0 }));
+        Assert.Equal("1 3 2", q.Drain());
+    }
+
+    [Fact]
     public void APurgeFindsEveryJobThatARetryHasDisplaced()
     {
         using var q = new DefaultsShard();

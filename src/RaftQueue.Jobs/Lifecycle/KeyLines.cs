@@ -124,7 +124,7 @@ internal sealed class KeyLines(ShardState state, StateChanges states) : JobStore
         if (_tree.TryLastThrough(line, out TreeEntry last) && last.Major == line)
         {
             JobRecord newest = _jobs.Load(last.Value);
-            if (!newest.Has(JobFlags.KeyUntilLeased) && TryRetakeKey(last.Value, ref newest))
+            if ((!newest.Has(JobFlags.KeyUntilLeased) || newest.Fence == 0) && TryRetakeKey(last.Value, ref newest))
                 _jobs.Save(last.Value, newest);
         }
 

@@ -285,6 +285,20 @@ public sealed class SuccessorTests
     }
 
     [Fact]
+    public void AJobThatHasNeverBeenLeasedHoldsItsKeyAgainWhenItsSuccessorIsCancelled()
+    {
+        using var q = new DefaultsShard();
+        PlainJob plain = Version(1, UniqueUntil.Leased) with { OnConflict = ConflictChoice.Return };
+        q.Enqueue(plain);
+        q.Lease();
+        JobId waiting = q.Enqueue(plain);
+        JobId successor = q.Enqueue(Version(3));
+        Assert.NotEqual(waiting, successor);
+        q.Cancel(successor);
+        Assert.Equal(waiting, q.Enqueue(plain));
+    }
+
+    [Fact]
     public void ASuccessorNeedsRoomInItsQueue()
     {
         using var q = new DefaultsShard();

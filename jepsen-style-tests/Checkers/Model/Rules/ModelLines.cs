@@ -58,7 +58,10 @@ internal sealed class ModelLines(JobModel model)
                 earlier.IsOutdated |= earlier is { IsReplacement: true, State: JobState.Dead };
         }
 
-        if (FormerHolders(job.Queue, job.Key).LastOrDefault() is { HoldsKeyUntilLeased: false } newest && TryTakeFreeKey(newest))
+        if (
+            FormerHolders(job.Queue, job.Key).LastOrDefault() is ({ HoldsKeyUntilLeased: false } or { Fence: 0 }) and { } newest
+            && TryTakeFreeKey(newest)
+        )
             model.Coverage.Add("keys that returned to an earlier version");
         foreach (
             ModelJob next in job

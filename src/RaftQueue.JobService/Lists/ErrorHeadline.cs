@@ -11,13 +11,16 @@ public static partial class ErrorHeadline
     private const RegexOptions Options = RegexOptions.ExplicitCapture | RegexOptions.IgnorePatternWhitespace;
     private const int MatchTimeoutMs = 10_000;
 
-    /// <summary>Returns the exception below a Python traceback or above another stack trace, or else the last line.</summary>
+    /// <summary>Returns the exception that ends a traceback, begins the text or precedes a stack, or the last line.</summary>
     public static string Of(string text)
     {
         string[] lines = [.. text.Split('\n').Select(static line => line.TrimEnd()).Where(static line => line.Length > 0)];
         int traceback = Array.LastIndexOf(lines, "Traceback (most recent call last):");
         if (traceback >= 0)
             return lines[(traceback + 1)..].FirstOrDefault(static line => !char.IsWhiteSpace(line[0]), lines[^1]).Trim();
+        // A worker's error begins with its summary, which explanations and causes may follow.
+        if (lines is [var first, ..] && ExceptionStart().IsMatch(first))
+            return first;
         int stack = Array.FindIndex(lines, StackFrame().IsMatch);
         if (stack <= 0)
             return lines.LastOrDefault("").Trim();
@@ -40,7 +43,10 @@ public static partial class ErrorHeadline
     private static partial Regex StackFrame();
 
     [GeneratedRegex(
-        @"^([\w.:\\]*(Error|Exception)\b | \w+((::|\.|\\)\w+)+:\s | panic:\s | Unhandled\sexception | (PHP\s)?Fatal\serror)",
+        """
+            ^([\w.:\\]*(Error|Exception)\b | \w+((::|\.|\\)\w+)+:\s | panic:\s | Unhandled\sexception | (PHP\s)?Fatal\serror
+            | Step\s".*"\sfailed)
+            """,
         Options,
         MatchTimeoutMs
     )]

@@ -81,12 +81,14 @@ const stackFrame = anyOf(
   /^\s+at\s|^\s--->\s|^\s+from\s.+:\d+:in\s|^\S+:\d+:in\s[`'][^']*'$|^\s+File\s".+",\sline\s\d+/,
   /^goroutine\s\d+\s|^in\s\S+\.go:\d+|^(PHP\s)?Stack\strace:$|^#0\s|^stack\sbacktrace:$|^note:\srun\swith\s/,
 );
-const exceptionStart =
-  /^([\w.:\\]*(Error|Exception)\b|\w+((::|\.|\\)\w+)+:\s|panic:\s|Unhandled\sexception|(PHP\s)?Fatal\serror)/;
+const exceptionStart = anyOf(
+  /^([\w.:\\]*(Error|Exception)\b|\w+((::|\.|\\)\w+)+:\s|panic:\s|Unhandled\sexception|(PHP\s)?Fatal\serror)/,
+  /^Step\s".*"\sfailed/,
+);
 
 /**
- * Returns the exception below a Python traceback or above another stack trace, or else the last line, because an error can also
- * be the end of a command's standard error. Must match ErrorHeadline.cs.
+ * Returns the exception that ends a Python traceback, begins the text or precedes a stack, or the last line, because an error can
+ * also be the end of a command's standard error. Must match ErrorHeadline.cs.
  */
 function outerLine(error) {
   const lines = error
@@ -95,6 +97,7 @@ function outerLine(error) {
     .filter(Boolean);
   const traceback = lines.lastIndexOf('Traceback (most recent call last):');
   if (traceback >= 0) return (lines.slice(traceback + 1).find((line) => /^\S/.test(line)) ?? lines.at(-1)).trim();
+  if (exceptionStart.test(lines[0] ?? '')) return lines[0];
   const stack = lines.findIndex((line) => stackFrame.test(line));
   if (stack <= 0) return lines.at(-1)?.trim() ?? '';
   return (lines.slice(0, stack).findLast((line) => exceptionStart.test(line)) ?? lines[stack - 1]).trim();

@@ -66,7 +66,7 @@ internal sealed class OtlpSettings
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number > 0;
 
     private static bool AreHeaders(string text) =>
-        Uri.UnescapeDataString(text).TrimEnd(',').Split(',').All(static pair => pair.IndexOf('=', StringComparison.Ordinal) > 0);
+        text.TrimEnd(',').Split(',').All(static pair => pair.IndexOf('=', StringComparison.Ordinal) > 0);
 
     private static string[] Items(string list) => list.Split(',', StringSplitOptions.TrimEntries);
 

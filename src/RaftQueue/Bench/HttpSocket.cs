@@ -104,7 +104,7 @@ internal sealed class HttpSocket : IDisposable
         }
         catch (AuthenticationException exception)
         {
-            throw new IOException(exception.Message, exception);
+            throw new IOException(exception.GetBaseException().Message, exception);
         }
     }
 }

@@ -69,7 +69,10 @@ internal static class HealthCommand
         }
         catch (Exception exception) when (exception is HttpRequestException or SocketException or TaskCanceledException)
         {
-            return (false, exception.InnerException is AuthenticationException untrusted ? untrusted.Message : exception.Message);
+            return (
+                false,
+                exception.GetBaseException() is AuthenticationException untrusted ? untrusted.Message : exception.Message
+            );
         }
     }
 

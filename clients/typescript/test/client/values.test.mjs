@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { PermanentError, RaftQueue } from "raftqueue";
 import { JobOutbox } from "raftqueue/outbox";
 import { testJob } from "raftqueue/testing";

@@ -153,12 +153,13 @@ test("an integer from another language keeps its digits", async (t) => {
   }
 });
 
-test("a safe integer of 16 digits, such as a fence, does not cause a second pass over the response", async (t) => {
-  const markers = t.mock.method(crypto, "randomUUID");
+test("a safe integer of 16 digits, such as a fence, does not need the slow parser", async (t) => {
+  const parse = t.mock.method(JSON, "parse");
+  const countRevivers = () => parse.mock.calls.filter((call) => call.arguments.length > 1).length;
   const read = (payload) =>
     new RaftQueue({ servers: [server], fetch: async () => new Response(`{"payload":${payload}}`) }).getJob("a");
   assert.equal((await read("8999999999999999")).payload, 8999999999999999);
-  assert.equal(markers.mock.callCount(), 0);
+  assert.equal(countRevivers(), 0);
   for (const large of [2n ** 53n + 1n, -(2n ** 53n) - 1n, 10n ** 16n + 1n]) assert.equal((await read(large)).payload, large);
-  assert.equal(markers.mock.callCount(), 3);
+  assert.equal(countRevivers(), 3);
 });

@@ -19,11 +19,8 @@ clean_up() { for build in "${!cluster[@]}"; do stop "$build"; done; }
 
 build_programs() {
   mkdir "$scratch/source" && git archive "$commit" | tar -x -C "$scratch/source" || return 1
-  if [ -n "${RAFTQUEUE_EARLIER:-}" ]; then
-    cp -r "$RAFTQUEUE_EARLIER" "$scratch/earlier"
-  else
-    dotnet publish "$scratch/source/src/RaftQueue" -c Release -v q -nologo -o "$scratch/earlier"
-  fi || return 1
+  RAFTQUEUE_PUBLISHED="${RAFTQUEUE_EARLIER:-}" \
+    tests/scripts/with-sdk.sh "$scratch/source" tests/scripts/publish.sh "$scratch/earlier" || return 1
   tests/scripts/publish.sh "$scratch/current" || return 1
   [ "$subject" != steps ] || return 0
   # The same workload is compiled against each commit's client.

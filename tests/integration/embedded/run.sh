@@ -44,7 +44,7 @@ for scenario in idle_footprint crashes_overlap_and_move restore deleted_director
 done
 
 check "the application gets no package of the next .NET release, and no prerelease" \
-  [ -z "$(grep -E '"((System|Microsoft)\.[^/"]*/11\.|[^/"]*/[0-9.]+-)' "$scratch"/{quick-start,hangfire}/App.deps.json |
+  [ -z "$(grep -E '"((System|Microsoft)\.[^/"]*/12\.|[^/"]*/[0-9.]+-)' "$scratch"/{quick-start,hangfire}/App.deps.json |
     grep -v "$version")" ]
 require_prometheus
 rm -rf "$scratch"/small/*

@@ -123,28 +123,27 @@ class ServiceTests(unittest.IsolatedAsyncioTestCase):
 
     async def test_a_saga_that_died_during_its_charge_does_not_charge_again(self):
         self.stalled = {"charge"}
-        await self.move_dead_sagas_back({"maxAttempts": 1, "timeoutMs": 5000})
+        await self.retry_dead_sagas({"maxAttempts": 1, "timeoutMs": 5000})
         await self.assert_each_tenant_gets("reserve", "charge", "ship")
 
     async def test_a_saga_that_died_during_its_refund_refunds_what_it_charged(self):
         self.rejected = {"ship", "refund"}
-        await self.move_dead_sagas_back({})
+        await self.retry_dead_sagas({})
         await self.assert_each_tenant_gets("reserve", "charge", "refund", "restock")
         self.assertEqual(len(TENANTS), len({key for _, _, key in self.effects}), self.effects)
 
-    async def move_dead_sagas_back(self, options):
+    async def retry_dead_sagas(self, options):
         dead_letters = f"dead-{uuid.uuid4()}"
         await self.api("PUT", "queues/orders", {"deadLetterQueue": dead_letters})
         for tenant in TENANTS:
             job = {"payload": {"address": "Rome", "paymentId": str(uuid.uuid4())}, "headers": {"tenant": tenant}}
             await self.api("POST", "queues/orders/jobs", job | options | {"type": "Order" if LANGUAGE == "C#" else "order"})
         await self.until(self.is_idle)
-        self.assertEqual(len(TENANTS), (await self.api("GET", f"queues/{dead_letters}"))["counts"]["ready"])
+        # A job with finished steps stays out of the dead letter queue.
+        self.assertEqual(len(TENANTS), (await self.api("GET", "queues/orders"))["counts"]["dead"])
         self.rejected = self.stalled = set()
-        move = await asyncio.create_subprocess_exec(
-            "raftqueue", "jobs", "move", dead_letters, "--to", "orders", "--state", "ready"
-        )
-        self.assertEqual(0, await move.wait())
+        retry = await asyncio.create_subprocess_exec("raftqueue", "jobs", "retry", "orders", "--yes")
+        self.assertEqual(0, await retry.wait())
 
 
 if __name__ == "__main__":

@@ -151,11 +151,13 @@ def success_warns_of_unread_messages(t):
     t.worker(concurrency=3).await_events(2, "received")
     send(t, late, "second")
     t.open_gate()
+    # The suite also runs against the previous release's nodes, which only warn.
+    count = 1 if t.cluster.call("GET", "/v1/cluster")["clusterVersion"] >= 5 else None
     for job_id, first_unread in (read, None), (late, 1), (ignored, 0):
         t.expect_one_attempt(job_id)
         text = f'The job succeeded with 1 unread message. The first is "paid & sent" #{first_unread}.'
         expect("the warnings", warnings(t, job_id, ""), [] if first_unread is None else [text])
-        expect("the count", t.cluster.job(job_id).get("unreadMessages"), None if first_unread is None else 1)
+        expect("the count", t.cluster.job(job_id).get("unreadMessages"), None if first_unread is None else count)
 
 
 # A TypeScript receive does not check its payload.

@@ -1,6 +1,7 @@
 using System.Text;
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
@@ -11,7 +12,7 @@ namespace RaftQueue.JobService;
 /// Creates, deletes and controls schedules. A schedule is stored in the shard of its queue, so that firing it is atomic. Its name
 /// does not identify that shard, so commands try each shard in turn and have no effect in the others. Thread-safe.
 /// </summary>
-public sealed class ScheduleService(Node node)
+public sealed partial class ScheduleService(Node node)
 {
     /// <summary>
     /// Creates or replaces a schedule. If its new queue is in another shard, the call returns when the schedule has arrived
@@ -19,23 +20,25 @@ public sealed class ScheduleService(Node node)
     /// </summary>
     public Task<ShardOutcomes> PutAsync(Caller caller, ScheduleDefinition schedule)
     {
-        (byte[] name, byte[] queue, byte[] command) = (schedule.Name, schedule.Queue, schedule.Body.ToArray());
+        (ScheduleWrite write, byte[] queue, byte[] command) = (schedule.Write, schedule.Queue, schedule.Body.ToArray());
         caller.RequireEditing();
         schedule.Authorize(caller);
-        return new SharedName(node, name).ChangeAsync(
-            claim => PutClaimedAsync(caller, claim, queue, name, command),
+        return ChangeAsync(
+            write,
+            claim => PutClaimedAsync(caller, claim, queue, write.Name, command),
             async () =>
                 new([await node.SubmitOwnedAsync(default, CommandType.PutSchedule, caller.AddTo(command)).ConfigureAwait(false)])
         );
     }
 
-    public Task<ShardOutcomes> DeleteAsync(Caller caller, byte[] name)
+    public Task<ShardOutcomes> DeleteAsync(Caller caller, ScheduleWrite write)
     {
-        caller.RequireName("schedule", name);
-        return new SharedName(node, name).ChangeAsync(
+        caller.RequireName("schedule", write.Name);
+        return ChangeAsync(
+            write,
             async claim =>
             {
-                CommandOutcome[] outcomes = await DeleteAsync(caller, name, node.Shards, claim).ConfigureAwait(false);
+                CommandOutcome[] outcomes = await DeleteAsync(caller, write, claim).ConfigureAwait(false);
                 // After a deletion, it does not matter that the claim was superseded in a shard without the schedule.
                 return new(
                     Array.Exists(outcomes, IsOk)
@@ -43,30 +46,43 @@ public sealed class ScheduleService(Node node)
                         : outcomes
                 );
             },
-            async () => new(await DeleteAsync(caller, name, node.Shards).ConfigureAwait(false))
+            async () => new(await DeleteAsync(caller, write, default).ConfigureAwait(false))
         );
     }
 
-    public async Task<ResourceOutcome> PauseAsync(Caller caller, byte[] name, IdempotencyKey? key) =>
-        Authorize(caller, await ControlAsync(caller, CommandType.PauseSchedule, name, key).ConfigureAwait(false));
+    public async Task<ResourceOutcome> PauseAsync(Caller caller, ScheduleWrite write) =>
+        Authorize(caller, await ControlAsync(caller, CommandType.PauseSchedule, write).ConfigureAwait(false));
 
-    public async Task<ResourceOutcome> ResumeAsync(Caller caller, byte[] name, IdempotencyKey? key) =>
-        Authorize(caller, await ControlAsync(caller, CommandType.ResumeSchedule, name, key).ConfigureAwait(false));
+    public async Task<ResourceOutcome> ResumeAsync(Caller caller, ScheduleWrite write) =>
+        Authorize(caller, await ControlAsync(caller, CommandType.ResumeSchedule, write).ConfigureAwait(false));
 
     /// <summary>Enqueues the schedule's job immediately.</summary>
-    public async Task<EnqueueOutcome> RunAsync(Caller caller, byte[] name, IdempotencyKey? key) =>
-        new(await ControlAsync(caller, CommandType.RunSchedule, name, key).ConfigureAwait(false), IsSingle: true);
+    public async Task<EnqueueOutcome> RunAsync(Caller caller, ScheduleWrite write) =>
+        new(await ControlAsync(caller, CommandType.RunSchedule, write).ConfigureAwait(false), IsSingle: true);
 
     /// <summary>Reads each shard's first schedules after a name, for one page of a listing.</summary>
-    public Task<ReadOutcome[]> ListAsync(Caller caller, ReadConsistency consistency, byte[] after, int limit) =>
-        NamedRows.ReadAsync(
+    /// <param name="prefix">What their names begin with.</param>
+    /// <param name="queue">Their queue, or empty for any.</param>
+    public Task<ReadOutcome[]> ListAsync(
+        Caller caller,
+        ReadConsistency consistency,
+        byte[] after,
+        int limit,
+        byte[] prefix,
+        byte[] queue
+    )
+    {
+        if (queue.Length > 0)
+            caller.RequireQueue(queue);
+        return NamedRows.ReadAsync(
             node,
             consistency,
             after,
             limit,
-            caller.IsRestricted ? row => caller.MayUse(QueueOf(new(row))) : null,
-            static (store, name, rows, maxBytes, into) => store.WriteSchedules(name, rows, maxBytes, into)
+            caller.IsRestricted && queue.Length == 0 ? row => caller.MayUse(QueueOf(new(row))) : null,
+            (store, name, rows, maxBytes, into) => store.WriteSchedules(name, rows, maxBytes, into, prefix, queue)
         );
+    }
 
     public async Task<ReadOutcome[]> ReadAsync(Caller caller, byte[] name, ReadConsistency consistency)
     {
@@ -87,7 +103,7 @@ public sealed class ScheduleService(Node node)
     {
         caller.RequireEditing();
         schedule.Authorize(caller);
-        return ReadAsync(caller, schedule.Name, ReadConsistency.Linearizable);
+        return ReadAsync(caller, schedule.Write.Name, ReadConsistency.Linearizable);
     }
 
     /// <summary>Returns whether a read has found a schedule with this expression, apart from blanks.</summary>
@@ -97,6 +113,48 @@ public sealed class ScheduleService(Node node)
         return read.Found
             && ScheduleView.TryRead(ref reader, out ScheduleView view)
             && Cron.Split(Encoding.UTF8.GetString(view.Spec.Cron)).SequenceEqual(Cron.Split(cron), StringComparer.Ordinal);
+    }
+
+    /// <summary>Like <see cref="SharedName.ChangeAsync"/>, but a repeated request gets its first result.</summary>
+    private Task<ShardOutcomes> ChangeAsync(
+        ScheduleWrite write,
+        Func<NameClaim, Task<ShardOutcomes>> change,
+        Func<Task<ShardOutcomes>> changeUnclaimed
+    ) =>
+        new SharedName(node, write.Name).ChangeAsync(
+            async claim =>
+                await FindResultAsync(write.Key, ReadConsistency.Stale).ConfigureAwait(false) is { } stored
+                    ? new([stored])
+                    : await change(claim).ConfigureAwait(false),
+            changeUnclaimed
+        );
+
+    /// <summary>
+    /// Returns the outcome that an idempotency key determines, or null if no shard has the key. A key stays in the shard that
+    /// applied its request, which the schedule may have left.
+    /// </summary>
+    private async Task<CommandOutcome?> FindResultAsync(IdempotencyKey? key, ReadConsistency consistency)
+    {
+        if (key is null)
+            return null;
+        ReadOutcome[] reads = await Task.WhenAll(
+                node.Shards.Select(shard =>
+                    node.ReadAsync(shard, consistency, key, static (store, wanted, into) =>
+                            store.TryWriteStoredResult(wanted.Envelope, new MessagePackWriter(into))
+                        )
+                        .AsTask()
+                )
+            )
+            .ConfigureAwait(false);
+        foreach (ReadOutcome read in reads)
+        {
+            if (read.Found && CommandResultReader.TryRead(read.Result.Span, out CommandResultReader result))
+                return CommandOutcome.Applied(read.Shard, read.Index, result.Code, read.Result);
+        }
+
+        return Array.TrueForAll(reads, static read => read.Decided)
+            ? null
+            : CommandOutcome.NotApplied(default, NotAppliedReason.NoLeader);
     }
 
     /// <summary>Sends the put to the shard that has the schedule, which moves it if necessary, or else to its queue's.</summary>
@@ -169,11 +227,16 @@ public sealed class ScheduleService(Node node)
         return queue;
     }
 
-    private async Task<CommandOutcome> ControlAsync(Caller caller, CommandType type, byte[] name, IdempotencyKey? key)
+    private async Task<CommandOutcome> ControlAsync(Caller caller, CommandType type, ScheduleWrite write)
     {
-        caller.RequireName("schedule", name);
-        byte[] command = Body(name, key);
-        (CommandOutcome outcome, bool isDefinite) = await new SharedName(node, name)
+        caller.RequireName("schedule", write.Name);
+        if (
+            node.Shards.Count > 1
+            && await FindResultAsync(write.Key, ReadConsistency.Linearizable).ConfigureAwait(false) is { } stored
+        )
+            return stored;
+        byte[] command = Body(write);
+        (CommandOutcome outcome, bool isDefinite) = await new SharedName(node, write.Name)
             .FindAsync(
                 () => TryEachShardAsync(caller, type, command),
                 static one => one is { Kind: OutcomeKind.Applied, Code: ResultCode.ScheduleNotFound }
@@ -197,9 +260,6 @@ public sealed class ScheduleService(Node node)
 
     private static bool IsOk(CommandOutcome outcome) => outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok };
 
-    private static bool IsOkOrNotFound(CommandOutcome outcome) =>
-        outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok or ResultCode.ScheduleNotFound };
-
     private Task<ReadOutcome[]> ReadAsync(byte[] name, IEnumerable<ShardId> shards, ReadConsistency consistency) =>
         Task.WhenAll(
             shards.Select(shard =>
@@ -210,16 +270,18 @@ public sealed class ScheduleService(Node node)
             )
         );
 
-    private Task<CommandOutcome[]> DeleteAsync(Caller caller, byte[] name, IEnumerable<ShardId> shards, NameClaim claim = default)
+    private Task<CommandOutcome[]> DeleteAsync(Caller caller, ScheduleWrite write, NameClaim claim)
     {
-        ReadOnlyMemory<byte> command = caller.AddTo(CommandEnvelope.WithClaim(Body(name, null), claim));
-        return Task.WhenAll(shards.Select(shard => node.SubmitOwnedAsync(shard, CommandType.DeleteSchedule, command).AsTask()));
+        ReadOnlyMemory<byte> command = caller.AddTo(CommandEnvelope.WithClaim(Body(write), claim));
+        return Task.WhenAll(
+            node.Shards.Select(shard => node.SubmitOwnedAsync(shard, CommandType.DeleteSchedule, command).AsTask())
+        );
     }
 
-    private static byte[] Body(byte[] name, IdempotencyKey? key)
+    private static byte[] Body(ScheduleWrite write)
     {
         using var body = new PooledBuffer();
-        ScheduleCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(key), name);
+        ScheduleCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(write.Key), write.Name, write.Condition);
         return body.WrittenSpan.ToArray();
     }
 }

@@ -108,6 +108,10 @@ public static class JobLimits
     /// </summary>
     public const int MaxScheduleBytes = 14 * 1024 * 1024;
     public const int MaxCronBytes = 1_024;
+    public const int MaxBackfillJobs = 1_000;
+
+    /// <summary>The maximum total size of a backfill's jobs. It keeps the command within the work budget.</summary>
+    public const int MaxBackfillBytes = 16 << 20;
 
     /// <summary>
     /// The maximum number of concurrent purges, redrives and bulk changes in a shard. Every job change is checked against each.

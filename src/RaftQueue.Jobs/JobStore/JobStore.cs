@@ -465,8 +465,14 @@ public sealed partial class JobStore : IDisposable
     public bool TryWriteSchedule(ReadOnlySpan<byte> name, in MessagePackWriter writer) => _recurring.TryWrite(name, writer);
 
     /// <inheritdoc cref="RecurringJobs.Write"/>
-    public int WriteSchedules(ReadOnlySpan<byte> afterName, int limit, int maxBytes, PooledBuffer into) =>
-        _recurring.Write(afterName, limit, maxBytes, into);
+    public int WriteSchedules(
+        ReadOnlySpan<byte> afterName,
+        int limit,
+        int maxBytes,
+        PooledBuffer into,
+        ReadOnlySpan<byte> prefix = default,
+        ReadOnlySpan<byte> queue = default
+    ) => _recurring.Write(afterName, limit, maxBytes, into, prefix, queue);
 
     /// <inheritdoc cref="LimitCommands.TryWrite"/>
     public bool TryWriteLimit(ReadOnlySpan<byte> name, in MessagePackWriter writer)

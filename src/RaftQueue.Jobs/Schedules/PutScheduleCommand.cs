@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>Creates or replaces a schedule: <c>[ envelope, name, schedule ]</c>. See <see cref="ScheduleSpec"/>.</summary>
+/// <summary>Creates or replaces a schedule: <c>[ envelope, name, schedule ; condition ]</c>.</summary>
 public ref struct PutScheduleCommand
 {
     private const int RequiredFields = 3;
@@ -11,17 +11,20 @@ public ref struct PutScheduleCommand
     public ReadOnlySpan<byte> Name;
     public ReadOnlySpan<byte> EncodedSpec;
     public ScheduleSpec Spec;
+    public ScheduleCondition Condition;
 
     public static void Write(
         in MessagePackWriter writer,
         in CommandEnvelope envelope,
         ReadOnlySpan<byte> name,
-        scoped in ScheduleSpec spec
+        scoped in ScheduleSpec spec,
+        ScheduleCondition condition = default
     )
     {
-        envelope.WriteStart(writer, RequiredFields);
+        RecordWriter record = envelope.WriteStart(writer, RequiredFields);
         writer.WriteString(name);
         spec.Write(writer);
+        condition.Write(writer, record);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out PutScheduleCommand command)
@@ -31,6 +34,7 @@ public ref struct PutScheduleCommand
             && reader.TryReadQueueName(out command.Name)
             && reader.TryReadRaw(out command.EncodedSpec)
             && ScheduleSpec.TryRead(command.EncodedSpec, out command.Spec)
+            && ScheduleCondition.TryRead(ref reader, ref rest, out command.Condition)
             && reader.TryEndRecord(rest);
     }
 }

@@ -44,9 +44,19 @@ internal sealed partial class RecurringJobs
             Remove(outdated);
         long slot = _schedules.Create(moved.Name);
         ScheduleRecord schedule = _schedules.Load(slot);
-        _schedules.Restart(slot, ref schedule, ++_state.Root.LastSequence, moved.KnownThroughMs);
+        _schedules.Renumber(slot, ref schedule, ++_state.Root.LastSequence);
+        schedule.ClearTimes(moved.KnownThroughMs);
         foreach (long time in moved.Times)
             schedule.Add(time);
+        if (_state.Gates.HasScheduleConditions)
+            schedule.Tag = moved.Tag ?? 0;
+        if (_state.Gates.HasScheduleBounds)
+        {
+            schedule.KnownThroughMs = Math.Max(schedule.KnownThroughMs, moved.KnownThroughMs);
+            schedule.EndAtMs = moved.Spec.EndAtMs ?? 0;
+            (schedule.SkipFromMs, schedule.SkipThroughMs) = (moved.SkipFromMs ?? 0, moved.SkipThroughMs ?? 0);
+        }
+
         (schedule.Paused, schedule.ErrorAtMs, schedule.Error) = (moved.Paused, moved.ErrorAtMs ?? 0, moved.Error);
         (schedule.LastSequence, schedule.LastSlot) = (moved.LastSequence, moved.LastSlot);
         schedule.LastShardPlusOne = (ushort)(moved.LastShard?.Value + 1 ?? 0);
@@ -54,13 +64,15 @@ internal sealed partial class RecurringJobs
         moved.Spec.Write(new MessagePackWriter(spec));
         ReadOnlySpan<byte> queue = Schedules.QueueOf(moved.Spec);
         _state.NamedQueues.Create(queue);
-        _schedules.SetSpec(ref schedule, spec.WrittenSpan, NamedQueues.HashOf(queue));
+        _schedules.SetSpec(slot, ref schedule, spec.WrittenSpan, NamedQueues.HashOf(queue));
         _schedules.Save(slot, ref schedule);
         return ResultCode.Ok;
     }
 
-    private static bool IsValid(scoped in ScheduleView moved) =>
+    private bool IsValid(scoped in ScheduleView moved) =>
         QueueName.IsValid(moved.Name)
+        && moved.Spec.ExistsIn(_state.Gates)
+        && (moved.Tag is not { } tag || ScheduleCondition.IsTag(tag))
         && moved.KnownThroughMs is >= 0 and <= JobLimits.MaxTimeMs
         && Array.TrueForAll(moved.Times, static time => time is > 0 and <= JobLimits.MaxTimeMs);
 
@@ -71,8 +83,7 @@ internal sealed partial class RecurringJobs
         if (_state.Settings.Shards == 0 || _state.IsOwn(queue))
             return false;
         ScheduleRecord schedule = _schedules.Load(slot);
-        if (!SpecOf(schedule).HasSameTiming(command.Spec))
-            (schedule.KnownThroughMs, schedule.Count) = (_entry.Now, 0);
+        Redefine(ref schedule, command);
         if (schedule is { LastSequence: not 0, LastShardPlusOne: 0 })
             schedule.LastShardPlusOne = (ushort)(_state.Shard.Value + 1);
         using var view = new PooledBuffer();

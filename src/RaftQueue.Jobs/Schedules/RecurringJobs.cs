@@ -47,14 +47,21 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
 
     /// <summary>
     /// Writes a page of schedules as consecutive <see cref="ScheduleView"/> values. The parameters work as in
-    /// <see cref="JobStore.WriteQueues"/>.
+    /// <see cref="JobStore.WriteQueues"/> and <see cref="Schedules.After"/>.
     /// </summary>
-    public int Write(ReadOnlySpan<byte> afterName, int limit, int maxBytes, PooledBuffer into)
+    public int Write(
+        ReadOnlySpan<byte> afterName,
+        int limit,
+        int maxBytes,
+        PooledBuffer into,
+        ReadOnlySpan<byte> prefix,
+        ReadOnlySpan<byte> queue
+    )
     {
         _pages.BeginStep();
         int written = 0;
         int begin = into.Length;
-        foreach (long slot in _schedules.After(afterName).Take(limit))
+        foreach (long slot in _schedules.After(afterName, prefix, queue).Take(limit))
         {
             if (into.Length - begin >= maxBytes)
                 break;
@@ -74,56 +81,14 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
         return _schedules.NeedingTimes.Select(TimingOf);
     }
 
-    public ResultCode Put(ReadOnlySpan<byte> body)
-    {
-        if (!PutScheduleCommand.TryRead(body, out PutScheduleCommand command))
-            return ResultCode.InvalidCommand;
-        long slot = _schedules.Find(command.Name);
-        bool created = slot == 0;
-        if (!created && IsForbidden(slot))
-            return ResultCode.Forbidden;
-        if (!created && !command.Envelope.Claim.IsNone && TryMove(slot, command))
-            return ResultCode.Ok;
-        if (created && !HasRoom(_state.Caller.IsRestricted ? _state.Caller.Queues : QueuePatterns.All))
-            return ResultCode.SchedulesFull;
-        ReadOnlySpan<byte> queue = Schedules.QueueOf(command.Spec);
-        if (_queues.Find(queue) is null && !_state.HasRoomForQueue)
-            return ResultCode.TooManyQueues;
-        if (_state.Admission.Check(queue, GrowthOf(slot, command)) is not ResultCode.Ok and var exceeded)
-            return exceeded;
-        _state.NamedQueues.Create(queue);
-        if (created)
-            slot = _schedules.Create(command.Name);
-        ScheduleRecord schedule = _schedules.Load(slot);
-        if (!created)
-            _state.NamedQueues.Release(_schedules.QueueOf(schedule));
-        _schedules.SetPostponed(slot, ref schedule, false);
-        // Applications often register their schedules again at every startup, which must not postpone the next run of an
-        // unchanged schedule.
-        if (created || !SpecOf(schedule).HasSameTiming(command.Spec))
-            _schedules.Restart(slot, ref schedule, ++_state.Root.LastSequence, _entry.Now);
-        _schedules.SetSpec(ref schedule, command.EncodedSpec, NamedQueues.HashOf(queue));
-        _schedules.Save(slot, ref schedule);
-        _entry.MixOutcome(schedule.Number);
-        if (_entry.NeedsResult)
-        {
-            var writer = new MessagePackWriter(_entry.Reply);
-            writer.WriteRecordHeader(2);
-            writer.WriteBool(created);
-            WriteView(writer, slot);
-        }
-
-        return ResultCode.Ok;
-    }
-
     public ResultCode Apply(CommandType type, ReadOnlySpan<byte> body)
     {
         if (!ScheduleCommand.TryRead(body, out ScheduleCommand command))
             return ResultCode.InvalidCommand;
         if (_schedules.Find(command.Name) is not (not 0 and var slot))
             return ResultCode.ScheduleNotFound;
-        if (IsForbidden(slot))
-            return ResultCode.Forbidden;
+        if (CheckWrite(slot, command.Condition) is not ResultCode.Ok and var refused)
+            return refused;
         ScheduleRecord schedule = _schedules.Load(slot);
         switch (type)
         {
@@ -163,7 +128,8 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
             for (int known = 0; known < item.Count && schedule.Count < JobLimits.KnownScheduleTimes; known++)
             {
                 item.Times.TryReadInt64(out long time);
-                schedule.Add(time);
+                if (!schedule.TryAdd(time))
+                    break;
             }
 
             _schedules.Save(slot, ref schedule);
@@ -184,7 +150,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
         _schedules.Save(slot, ref schedule);
         ScheduleSpec spec = SpecOf(schedule);
         _entry.Work.AddCopied(schedule.Spec.Length);
-        bool isLastMissed = schedule.Times[0] >= _entry.Now - JobLimits.MissedScheduleMs;
+        bool isLastMissed = schedule.HasEnded || schedule.Times[0] >= _entry.Now - JobLimits.MissedScheduleMs;
         bool isDropped =
             time < _entry.Now - JobLimits.MissedScheduleMs
             && (spec.Missed == MissedChoice.Skip || (spec.Missed == MissedChoice.One && !isLastMissed));
@@ -192,7 +158,8 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
             return;
         if (spec.SkipsOverlap && schedule.Unfinished > 0)
         {
-            _schedules.RunSkipped(slot, _entry.Now);
+            if (!schedule.HasEnded)
+                _schedules.RunSkipped(slot, _entry.Now);
             return;
         }
 
@@ -246,17 +213,6 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
             ? Math.Clamp((schedule.ErrorAtMs - schedule.Times[0]) / LatenessPerRetry, RetryMs, MaxRetryMs)
             : RetryMs;
 
-    /// <summary>Returns by how many bytes a put makes its queue grow. The slot is 0 for a new schedule.</summary>
-    private long GrowthOf(long slot, scoped in PutScheduleCommand command)
-    {
-        long bytes = Schedules.BytesOf(command.EncodedSpec.Length);
-        if (slot == 0 || !_state.Admission.HasQuotas)
-            return bytes;
-        ScheduleRecord before = _schedules.Load(slot);
-        bool keepsQueue = _schedules.QueueOf(before).SequenceEqual(Schedules.QueueOf(command.Spec));
-        return keepsQueue ? bytes - Schedules.BytesOf(before.Spec.Length) : bytes;
-    }
-
     private void Remove(long slot)
     {
         _state.NamedQueues.Release(_schedules.QueueOf(_schedules.Load(slot)));
@@ -269,15 +225,29 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
     private ResultCode EnqueueFor(long slot, scoped in ScheduleSpec spec, Occurrence occurrence)
     {
         ResultCode code = enqueues.Apply(spec.Enqueue, occurrence);
-        if (code != ResultCode.Ok)
-            return code;
-        _schedules.JobCreated(slot);
+        if (code == ResultCode.Ok)
+        {
+            _schedules.JobCreated(slot);
+            RecordLastJob(slot);
+        }
+
+        return code;
+    }
+
+    private void RecordLastJob(long slot)
+    {
         ScheduleRecord schedule = _schedules.Load(slot);
         (schedule.LastSequence, schedule.LastSlot) = (_jobs.Load(enqueues.LastSlot).Sequence, enqueues.LastSlot);
         schedule.LastShardPlusOne = 0;
         _schedules.Save(slot, ref schedule);
-        return code;
     }
+
+    /// <summary>Checks the caller and the condition of a write. The slot is 0 if the schedule does not exist.</summary>
+    private ResultCode CheckWrite(long slot, ScheduleCondition condition) =>
+        slot != 0 && IsForbidden(slot) ? ResultCode.Forbidden
+        : !_state.Gates.HasScheduleConditions || condition.HoldsFor(slot == 0 ? null : TagOf(_schedules.Load(slot)))
+            ? ResultCode.Ok
+        : ResultCode.VersionMismatch;
 
     /// <summary>Returns whether the schedule belongs to a queue that the caller may not use.</summary>
     private bool IsForbidden(long slot) =>
@@ -293,14 +263,10 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
         return ScheduleTiming.Of(schedule.NameText(), schedule.Number, SpecOf(schedule), schedule.KnownThroughMs, schedule.Count);
     }
 
-    private ScheduleSpec SpecOf(in ScheduleRecord schedule)
-    {
-        Invariant.That(
-            ScheduleSpec.TryRead(_schedules.ReadSpec(schedule), out ScheduleSpec spec),
-            "a stored schedule can be read"
-        );
-        return spec;
-    }
+    private ScheduleSpec SpecOf(in ScheduleRecord schedule) => Schedules.Decode(_schedules.ReadSpec(schedule));
+
+    private long TagOf(in ScheduleRecord schedule) =>
+        schedule.Tag != 0 ? schedule.Tag : ScheduleCondition.TagOf(_state.Shard, schedule.FirstNumber);
 
     private void WriteView(in MessagePackWriter writer, long slot)
     {
@@ -308,7 +274,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
         WriteView(writer, schedule, _schedules.ReadSpec(schedule));
     }
 
-    private static void WriteView(in MessagePackWriter writer, in ScheduleRecord schedule, ReadOnlySpan<byte> spec)
+    private void WriteView(in MessagePackWriter writer, in ScheduleRecord schedule, ReadOnlySpan<byte> spec)
     {
         RecordWriter record = writer.WriteRecordHeader(ScheduleView.RequiredFields);
         writer.WriteString(schedule.NameText());
@@ -325,5 +291,11 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
         writer.WriteInt64((byte)schedule.Error);
         if (record.BeginOptional(schedule.LastShardPlusOne != 0))
             writer.WriteInt64(schedule.LastShardPlusOne - 1);
+        if (record.BeginOptional(_state.Gates.HasScheduleConditions))
+            writer.WriteInt64(TagOf(schedule));
+        if (record.BeginOptional(schedule.SkipFromMs != 0))
+            writer.WriteInt64(schedule.SkipFromMs);
+        if (record.BeginOptional(schedule.SkipFromMs != 0))
+            writer.WriteInt64(schedule.SkipThroughMs);
     }
 }

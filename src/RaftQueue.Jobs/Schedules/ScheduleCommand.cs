@@ -2,18 +2,25 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>Deletes, pauses, resumes or runs a recurring schedule: <c>[ envelope, name ]</c>.</summary>
+/// <summary>Deletes, pauses, resumes or runs a recurring schedule: <c>[ envelope, name ; condition ]</c>.</summary>
 public ref struct ScheduleCommand
 {
     private const int RequiredFields = 2;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Name;
+    public ScheduleCondition Condition;
 
-    public static void Write(in MessagePackWriter writer, in CommandEnvelope envelope, ReadOnlySpan<byte> name)
+    public static void Write(
+        in MessagePackWriter writer,
+        in CommandEnvelope envelope,
+        ReadOnlySpan<byte> name,
+        ScheduleCondition condition = default
+    )
     {
-        envelope.WriteStart(writer, RequiredFields);
+        RecordWriter record = envelope.WriteStart(writer, RequiredFields);
         writer.WriteString(name);
+        condition.Write(writer, record);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out ScheduleCommand command)
@@ -21,6 +28,7 @@ public ref struct ScheduleCommand
         command = default;
         return CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope)
             && reader.TryReadQueueName(out command.Name)
+            && ScheduleCondition.TryRead(ref reader, ref rest, out command.Condition)
             && reader.TryEndRecord(rest);
     }
 }

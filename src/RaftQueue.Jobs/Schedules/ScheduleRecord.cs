@@ -63,6 +63,24 @@ internal struct ScheduleRecord
     /// <summary>Whether the first of <see cref="Times"/> was refused and waits for capacity, without a timer.</summary>
     public bool IsPostponed;
 
+    /// <summary>
+    /// The entity tag, or 0 if it derives from <see cref="FirstNumber"/>. See <see cref="ScheduleCondition.TagOf"/>.
+    /// </summary>
+    public UInt48 Tag;
+
+    /// <summary>
+    /// The spec's end, or 0. <see cref="Times"/> continue beyond it, so that the last run has a successor like every other, and
+    /// a new end needs no new times.
+    /// </summary>
+    public UInt48 EndAtMs;
+
+    /// <summary>A period after <see cref="KnownThroughMs"/> whose runs are omitted, or 0. See <see cref="Skip"/>.</summary>
+    public UInt48 SkipFromMs;
+    public UInt48 SkipThroughMs;
+
+    /// <summary>Whether no run remains before the end.</summary>
+    public readonly bool HasEnded => EndAtMs != 0 && (Count > 0 ? Times[0] : KnownThroughMs + 1) >= EndAtMs;
+
     public readonly byte[] NameText() => ((ReadOnlySpan<byte>)Name)[..NameLength].ToArray();
 
     public void DropFirst()
@@ -84,6 +102,49 @@ internal struct ScheduleRecord
     {
         Times[Count++] = time;
         KnownThroughMs = time;
+    }
+
+    /// <summary>Adds a time from the leader. If it reaches the skipped period, continues after that and returns false.</summary>
+    public bool TryAdd(long time)
+    {
+        if (SkipFromMs != 0 && time >= SkipFromMs)
+        {
+            (KnownThroughMs, SkipFromMs, SkipThroughMs) = (Math.Max(KnownThroughMs, SkipThroughMs), 0, 0);
+            return false;
+        }
+
+        Add(time);
+        return true;
+    }
+
+    /// <summary>Forgets all runs, so that the next one is the first after this time.</summary>
+    public void ClearTimes(long afterMs) =>
+        (KnownThroughMs, Count, Times, SkipFromMs, SkipThroughMs) = (afterMs, 0, default, 0, 0);
+
+    public void RemoveTimes(long fromMs, long throughMs)
+    {
+        Span<long> times = Times;
+        byte kept = 0;
+        foreach (long time in times[..Count])
+        {
+            if (time < fromMs || time > throughMs)
+                times[kept++] = time;
+        }
+
+        times[(Count = kept)..].Clear();
+    }
+
+    /// <summary>
+    /// Omits the runs of a period. If earlier runs are still unknown, the period is stored until they are known. There is room
+    /// for one period, and the runs of a second one fire, because a run that is due must not be lost.
+    /// </summary>
+    public void Skip(long fromMs, long throughMs)
+    {
+        RemoveTimes(fromMs, throughMs);
+        if (KnownThroughMs >= fromMs - 1)
+            KnownThroughMs = Math.Max(KnownThroughMs, throughMs);
+        else if (SkipFromMs == 0 || fromMs <= SkipThroughMs + 1)
+            (SkipFromMs, SkipThroughMs) = (SkipFromMs == 0 ? fromMs : Math.Min(fromMs, SkipFromMs), throughMs);
     }
 
     [InlineArray(JobLimits.KnownScheduleTimes)]

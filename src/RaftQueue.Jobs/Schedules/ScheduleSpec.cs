@@ -4,16 +4,17 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// A recurring schedule as its caller specified it: <c>[ cron|nil, timeZone|nil, everyMs|nil, missed, skipsOverlap, job, enqueue
-/// ; dayMatch ]</c>. All spans point into the caller's buffer. The state machine never evaluates the cron expression; the run
-/// times are stored in the log.
+/// ; dayMatch, startAt, endAt, everyMonths ]</c>. All spans point into the caller's buffer. The state machine never evaluates
+/// the timing; the run times are stored in the log.
 /// </summary>
 public ref struct ScheduleSpec
 {
     public const long MinEveryMs = 1_000;
+    public const int MaxEveryMonths = 1_200;
 
     private const int RequiredFields = 7;
 
-    /// <summary>The cron expression, or empty if <see cref="EveryMs"/> is set.</summary>
+    /// <summary>The cron expression, or empty if <see cref="EveryMs"/> or <see cref="EveryMonths"/> is set.</summary>
     public ReadOnlySpan<byte> Cron;
 
     /// <summary>An IANA or Windows time zone name, or empty for UTC.</summary>
@@ -32,6 +33,31 @@ public ref struct ScheduleSpec
 
     public DayMatch DayMatch;
 
+    /// <summary>The earliest time of an occurrence, from which an interval counts.</summary>
+    public long? StartAtMs;
+
+    /// <summary>All occurrences are before this time.</summary>
+    public long? EndAtMs;
+
+    /// <summary>An interval that repeats the day of the month and the wall time of <see cref="StartAtMs"/>.</summary>
+    public int? EveryMonths;
+
+    /// <summary>Whether the schedule needs <see cref="VersionGates.HasScheduleBounds"/>.</summary>
+    public readonly bool HasBounds => StartAtMs is not null || EndAtMs is not null;
+
+    private readonly bool HasValidTiming =>
+        (Cron.IsEmpty, EveryMs, EveryMonths, StartAtMs)
+            is
+                (false, null, null, _)
+                or
+                (true, >= MinEveryMs, null, _)
+                or
+                (true, null, not null, not null)
+        && StartAtMs != 0
+        && EndAtMs != 0;
+
+    public readonly bool ExistsIn(VersionGates gates) => !HasBounds || gates.HasScheduleBounds;
+
     public readonly void Write(in MessagePackWriter writer)
     {
         RecordWriter record = writer.WriteRecordHeader(RequiredFields);
@@ -44,6 +70,12 @@ public ref struct ScheduleSpec
         writer.WriteBinary(Enqueue);
         if (record.BeginOptional(DayMatch != DayMatch.Either))
             writer.WriteInt64((byte)DayMatch);
+        if (record.BeginOptional(StartAtMs is not null))
+            writer.WriteInt64OrNil(StartAtMs);
+        if (record.BeginOptional(EndAtMs is not null))
+            writer.WriteInt64OrNil(EndAtMs);
+        if (record.BeginOptional(EveryMonths is not null))
+            writer.WriteInt64OrNil(EveryMonths);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> encoded, out ScheduleSpec spec)
@@ -55,24 +87,29 @@ public ref struct ScheduleSpec
             && reader.TryReadRecordHeader(RequiredFields, out int rest)
             && read.TryReadFields(ref reader)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadEnum(out read.DayMatch))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadTimeOrNil(out read.StartAtMs))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadTimeOrNil(out read.EndAtMs))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt32OrNil(1, MaxEveryMonths, out read.EveryMonths))
+            && read.HasValidTiming
             && reader.TryEndRecord(rest)
             && reader.IsAtEnd;
         spec = read;
         return isValid;
     }
 
-    /// <summary>Returns whether both schedules have the same run times.</summary>
+    /// <summary>Returns whether both schedules have the same run times, apart from their ends.</summary>
     public readonly bool HasSameTiming(scoped in ScheduleSpec other) =>
         Cron.SequenceEqual(other.Cron)
         && TimeZone.SequenceEqual(other.TimeZone)
         && EveryMs == other.EveryMs
+        && EveryMonths == other.EveryMonths
+        && StartAtMs == other.StartAtMs
         && DayMatch == other.DayMatch;
 
     private bool TryReadFields(scoped ref MessagePackReader reader) =>
         reader.TryReadStringOrNil(JobLimits.MaxCronBytes, out Cron)
         && reader.TryReadStringOrNil(JobLimits.MaxCronBytes, out TimeZone)
         && reader.TryReadDurationOrNil(out EveryMs)
-        && (Cron.IsEmpty ? EveryMs >= MinEveryMs : EveryMs is null)
         && reader.TryReadEnum(out Missed)
         && reader.TryReadBool(out SkipsOverlap)
         && reader.TryReadBinary(out Job)

@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs;
 /// <summary>The input that the leader needs to compute the next fire times of a recurring schedule.</summary>
 /// <param name="Name">The schedule's name in UTF-8.</param>
 /// <param name="Number">Distinguishes the schedule's fire times from earlier ones under the same name.</param>
-/// <param name="Cron">The cron expression, or null if <paramref name="EveryMs"/> is set.</param>
+/// <param name="Cron">The cron expression, or null if the schedule has an interval.</param>
 /// <param name="DayMatch">How the two day fields of <paramref name="Cron"/> combine.</param>
 /// <param name="TimeZone">An IANA or Windows time zone name, or null for UTC.</param>
 /// <param name="EveryMs">The interval between fire times.</param>
@@ -24,6 +24,15 @@ public sealed record ScheduleTiming(
     int FreeCapacity
 )
 {
+    /// <inheritdoc cref="ScheduleSpec.StartAtMs"/>
+    public long? StartAtMs { get; init; }
+
+    /// <inheritdoc cref="ScheduleSpec.EndAtMs"/>
+    public long? EndAtMs { get; init; }
+
+    /// <inheritdoc cref="ScheduleSpec.EveryMonths"/>
+    public int? EveryMonths { get; init; }
+
     /// <summary>Describes a schedule that has stored <paramref name="count"/> upcoming fire times.</summary>
     public static ScheduleTiming Of(byte[] name, ulong number, scoped in ScheduleSpec spec, long knownThroughMs, int count) =>
         new(
@@ -36,5 +45,10 @@ public sealed record ScheduleTiming(
             spec.Missed,
             knownThroughMs,
             JobLimits.KnownScheduleTimes - count
-        );
+        )
+        {
+            StartAtMs = spec.StartAtMs,
+            EndAtMs = spec.EndAtMs,
+            EveryMonths = spec.EveryMonths,
+        };
 }

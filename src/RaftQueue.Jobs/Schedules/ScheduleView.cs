@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// A recurring schedule: <c>[ name, number, schedule, paused, knownThrough, [ time, … ], lastSequence, lastSlot, errorAt|nil,
-/// error ; lastShard ]</c>. Times are Unix ms.
+/// error ; lastShard, tag, skipFrom, skipThrough ]</c>. Times are Unix ms.
 /// </summary>
 public ref struct ScheduleView
 {
@@ -44,6 +44,13 @@ public ref struct ScheduleView
     public long? ErrorAtMs;
     public ResultCode Error;
 
+    /// <summary>The entity tag, or null before <see cref="VersionGates.HasScheduleConditions"/>.</summary>
+    public long? Tag;
+
+    /// <summary>A period after <see cref="KnownThroughMs"/> whose fire times are omitted, if there is one.</summary>
+    public long? SkipFromMs;
+    public long? SkipThroughMs;
+
     public static bool TryRead(scoped ref MessagePackReader reader, out ScheduleView view)
     {
         view = default;
@@ -74,6 +81,9 @@ public ref struct ScheduleView
             && reader.TryReadInt64OrNil(out view.ErrorAtMs)
             && reader.TryReadEnum(out view.Error)
             && (reader.TryReadAbsent(ref rest) || TryReadShard(ref reader, out view.LastShard))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64OrNil(out view.Tag))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadTimeOrNil(out view.SkipFromMs))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadTimeOrNil(out view.SkipThroughMs))
             && reader.TryEndRecord(rest);
     }
 

@@ -12,23 +12,22 @@ namespace RaftQueue.Jobs;
 internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Timers timers, Quotas quotas)
 {
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, ScheduleRecord.StoredBytes);
-    private readonly SortedSet<(byte[] Name, long Slot)> _sorted = new(
-        Comparer<(byte[] Name, long)>.Create((one, other) => one.Name.AsSpan().SequenceCompareTo(other.Name))
-    );
+    private readonly ScheduleNames _names = new();
     private readonly SortedSet<long> _needingTimes = [];
     private readonly HashSet<long> _setAside = [];
-    private readonly Dictionary<long, (byte[] Queue, int Count, long Bytes)> _byQueue = []; // by NamedQueues.HashOf
+    private readonly Dictionary<long, (byte[] Queue, ScheduleNames Names, long Bytes)> _byQueue = []; // by NamedQueues.HashOf
 
     // These two serve only monitoring. They must not affect the replicated state, because a restart forgets skipped runs.
     private readonly SlotTimes _withoutTimer = new();
     private readonly SlotTimes _skipping = new();
 
-    public int Count => _sorted.Count;
+    public int Count => _names.Count;
 
     public PostponedSchedules Postponed { get; } = new();
 
     /// <summary>The number and size of the schedules, by the name of their queue, which need not exist. Unordered.</summary>
-    public IEnumerable<(byte[] Queue, int Count, long Bytes)> ByQueue => _byQueue.Values;
+    public IEnumerable<(byte[] Queue, int Count, long Bytes)> ByQueue =>
+        _byQueue.Values.Select(static sum => (sum.Queue, sum.Names.Count, sum.Bytes));
 
     /// <summary>Returns what a schedule whose spec has this length counts toward its queue's quotas.</summary>
     public static long BytesOf(int specLength) => ScheduleRecord.StoredBytes + specLength;
@@ -37,7 +36,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     public IReadOnlyCollection<long> NeedingTimes => _needingTimes;
 
     /// <summary>
-    /// The earliest time (Unix ms) since which a schedule that is not paused has failed to create jobs, because its runs are
+    /// The earliest time (Unix ms) since which a schedule that is running has failed to create jobs, because its runs are
     /// skipped or postponed, or it has run out of fire times. The time may be in the future, and is <c>long.MaxValue</c> if there
     /// is none.
     /// </summary>
@@ -71,9 +70,9 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         for (long slot = _slab.NextAllocated(0); slot != 0; slot = _slab.NextAllocated(slot))
         {
             ScheduleRecord schedule = Load(slot);
-            _sorted.Add((schedule.NameText(), slot));
+            _names.Add(schedule.NameText(), slot);
             UpdateIndexes(slot, schedule);
-            CountForQueue(schedule, 1);
+            CountForQueue(slot, schedule, 1);
             if (!schedule.IsPostponed)
                 continue;
             Postponed.Add(schedule.QueueHash, slot);
@@ -85,10 +84,12 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     public bool NamesQueue(long queueHash) => _byQueue.ContainsKey(queueHash);
 
     /// <summary>Returns the name of the queue in which a schedule creates its jobs.</summary>
-    public ReadOnlySpan<byte> QueueOf(scoped in ScheduleRecord schedule)
+    public ReadOnlySpan<byte> QueueOf(scoped in ScheduleRecord schedule) => QueueOf(Decode(ReadSpec(schedule)));
+
+    public static ScheduleSpec Decode(byte[] stored)
     {
-        Invariant.That(ScheduleSpec.TryRead(ReadSpec(schedule), out ScheduleSpec spec), "a stored schedule can be read");
-        return QueueOf(spec);
+        Invariant.That(ScheduleSpec.TryRead(stored, out ScheduleSpec spec), "a stored schedule can be read");
+        return spec;
     }
 
     public static ReadOnlySpan<byte> QueueOf(ScheduleSpec spec)
@@ -109,21 +110,17 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
             Postponed.Remove(schedule.QueueHash, slot);
     }
 
-    /// <summary>Returns the slot of the schedule with this name, or 0 if there is none.</summary>
-    public long Find(ReadOnlySpan<byte> name) =>
-        _sorted.TryGetValue((name.ToArray(), 0), out (byte[], long Slot) found) ? found.Slot : 0;
+    /// <inheritdoc cref="ScheduleNames.Find"/>
+    public long Find(ReadOnlySpan<byte> name) => _names.Find(name.ToArray());
 
     /// <summary>Returns the slots of the schedules whose names sort after this one, in ordinal order.</summary>
-    public IEnumerable<long> After(ReadOnlySpan<byte> name)
-    {
-        byte[] after = name.ToArray();
-        if (_sorted.Count == 0 || after.AsSpan().SequenceCompareTo(_sorted.Max.Name) >= 0)
-            return [];
-        return _sorted
-            .GetViewBetween((after, 0), _sorted.Max)
-            .SkipWhile(schedule => schedule.Name.AsSpan().SequenceEqual(after))
-            .Select(schedule => schedule.Slot);
-    }
+    /// <param name="prefix">What their names begin with.</param>
+    /// <param name="queue">Their queue, or empty for any.</param>
+    public IEnumerable<long> After(
+        ReadOnlySpan<byte> name,
+        ReadOnlySpan<byte> prefix = default,
+        ReadOnlySpan<byte> queue = default
+    ) => (queue.IsEmpty ? _names : _byQueue.GetValueOrDefault(NamedQueues.HashOf(queue)).Names)?.After(name, prefix) ?? [];
 
     /// <summary>Creates an empty record under an unused name.</summary>
     public long Create(ReadOnlySpan<byte> name)
@@ -132,7 +129,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         var schedule = new ScheduleRecord { NameLength = (byte)name.Length };
         name.CopyTo(schedule.Name);
         _slab.Write(slot, schedule);
-        _sorted.Add((name.ToArray(), slot));
+        _names.Add(name.ToArray(), slot);
         return slot;
     }
 
@@ -141,7 +138,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     /// <summary>
     /// Writes the schedule's record and sets its timer for the first precomputed fire time. The timer is set only if the second
     /// fire time is also known, because the handling of a missed fire time depends on whether the next one was missed too.
-    /// A postponed schedule has no timer.
+    /// A postponed or ended schedule has no timer.
     /// </summary>
     /// <param name="notBeforeMs">The earliest time for the timer.</param>
     public void Save(long slot, ref ScheduleRecord schedule, long notBeforeMs = 0)
@@ -149,7 +146,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         SetTimer(
             slot,
             ref schedule,
-            schedule is { Count: > 1, IsPostponed: false } ? Math.Max(schedule.Times[0], notBeforeMs) : 0
+            schedule is { Count: > 1, IsPostponed: false, HasEnded: false } ? Math.Max(schedule.Times[0], notBeforeMs) : 0
         );
         _slab.Write(slot, schedule);
         UpdateIndexes(slot, schedule);
@@ -170,19 +167,13 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         _slab.Write(slot, schedule);
     }
 
-    /// <summary>
-    /// Gives a new or changed schedule a new version number and clears its fire times, so that times computed for the old version
-    /// are ignored.
-    /// </summary>
-    public void Restart(long slot, ref ScheduleRecord schedule, ulong number, long now)
+    /// <summary>Gives a new or changed timing its version number, so that times computed for the old one are ignored.</summary>
+    public void Renumber(long slot, ref ScheduleRecord schedule, ulong number)
     {
         SetTimer(slot, ref schedule, 0);
         schedule.Number = number;
         if (schedule.FirstNumber == 0)
             schedule.FirstNumber = number;
-        schedule.KnownThroughMs = now;
-        schedule.Count = 0;
-        schedule.Times = default;
     }
 
     public byte[] ReadSpec(in ScheduleRecord schedule)
@@ -194,16 +185,16 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
 
     /// <summary>Replaces the spec of a schedule that is not postponed.</summary>
     /// <param name="queueHash">See <see cref="ScheduleRecord.QueueHash"/>.</param>
-    public void SetSpec(ref ScheduleRecord schedule, ReadOnlySpan<byte> encoded, long queueHash)
+    public void SetSpec(long slot, ref ScheduleRecord schedule, ReadOnlySpan<byte> encoded, long queueHash)
     {
         if (!schedule.Spec.IsNone)
         {
-            CountForQueue(schedule, -1);
+            CountForQueue(slot, schedule, -1);
             blobs.Free(schedule.Spec);
         }
 
         (schedule.Spec, schedule.QueueHash) = (blobs.Write(encoded), queueHash);
-        CountForQueue(schedule, 1);
+        CountForQueue(slot, schedule, 1);
     }
 
     public void Remove(long slot)
@@ -211,9 +202,9 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         ScheduleRecord schedule = Load(slot);
         SetTimer(slot, ref schedule, 0);
         SetPostponed(slot, ref schedule, false);
-        CountForQueue(schedule, -1);
+        CountForQueue(slot, schedule, -1);
         blobs.Free(schedule.Spec);
-        _sorted.Remove((schedule.NameText(), slot));
+        _names.Remove(schedule.NameText());
         _needingTimes.Remove(slot);
         _setAside.Remove(slot);
         _withoutTimer.Remove(slot);
@@ -221,20 +212,24 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         _slab.Free(slot);
     }
 
-    private void CountForQueue(in ScheduleRecord schedule, int sign)
+    private void CountForQueue(long slot, in ScheduleRecord schedule, int sign)
     {
         long hash = schedule.QueueHash;
         long bytes = sign * BytesOf(schedule.Spec.Length);
-        ref (byte[] Queue, int Count, long Bytes) sum = ref CollectionsMarshal.GetValueRefOrAddDefault(
+        ref (byte[] Queue, ScheduleNames Names, long Bytes) sum = ref CollectionsMarshal.GetValueRefOrAddDefault(
             _byQueue,
             hash,
             out bool exists
         );
         if (!exists)
-            sum.Queue = QueueOf(schedule).ToArray();
+            (sum.Queue, sum.Names) = (QueueOf(schedule).ToArray(), new ScheduleNames());
         quotas.Count(sum.Queue, new QuotaUsage(0, bytes));
         sum.Bytes += bytes;
-        if ((sum.Count += sign) == 0)
+        if (sign > 0)
+            sum.Names.Add(schedule.NameText(), slot);
+        else
+            sum.Names.Remove(schedule.NameText());
+        if (sum.Names.Count == 0)
             _byQueue.Remove(hash);
     }
 
@@ -252,12 +247,12 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     private void UpdateIndexes(long slot, in ScheduleRecord schedule)
     {
         _setAside.Remove(slot);
-        if (schedule.Count <= JobLimits.KnownScheduleTimes / 2)
+        if (schedule.Count <= JobLimits.KnownScheduleTimes / 2 && !schedule.HasEnded)
             _needingTimes.Add(slot);
         else
             _needingTimes.Remove(slot);
         _withoutTimer.Remove(slot);
-        if (schedule.Paused)
+        if (schedule.Paused || schedule.HasEnded)
             _skipping.Remove(slot);
         else if (schedule.TimerMs == 0)
             _withoutTimer.AddIfAbsent(slot, schedule.KnownThroughMs);

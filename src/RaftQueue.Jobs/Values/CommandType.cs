@@ -135,6 +135,9 @@ public enum CommandType : ushort
     /// <summary>Cancels the events that the jobs of a tree in another shard created. It is sent by that shard's leader.</summary>
     CancelEvents = 97,
 
+    /// <summary>Enqueues past occurrences of a schedule.</summary>
+    BackfillSchedule = 98,
+
     /// <summary>Has no effect. It exists only in <see cref="Primitives.ClusterVersions.TestOnly"/>.</summary>
     TestOnly = 255,
 }

@@ -59,6 +59,9 @@ public enum ResultCode : byte
     /// <summary>The maximum number of quotas has been reached.</summary>
     QuotasFull = 27,
 
+    /// <summary>The jobs of a backfill exceed <see cref="JobLimits.MaxBackfillBytes"/>.</summary>
+    BackfillTooLarge = 28,
+
     /// <summary>
     /// A backup has paused the exchange of messages with other shards. The sending node retries, so clients never see this code.
     /// </summary>

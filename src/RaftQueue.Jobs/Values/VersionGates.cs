@@ -124,6 +124,18 @@ public readonly record struct VersionGates(byte ClusterVersion)
     /// <summary>Whether a bulk operation finds the jobs of a unique key or an ordered group through their indexes.</summary>
     public bool ScansKeysAndGroups => ClusterVersion >= SafeDefaultsVersion;
 
+    /// <summary>Whether a schedule can have a start, an end and an interval in months.</summary>
+    public bool HasScheduleBounds => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether a monthly schedule that changes its zone neither repeats nor omits a month.</summary>
+    public bool KeepsMonthsAcrossZones => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether schedules have entity tags, and their commands a <see cref="ScheduleCondition"/>.</summary>
+    public bool HasScheduleConditions => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether a schedule can enqueue its past occurrences.</summary>
+    public bool HasBackfill => ClusterVersion >= SafeDefaultsVersion;
+
     /// <summary>Whether an entry has set the version.</summary>
     public bool HasVersion => ClusterVersion != ClusterVersions.None;
 
@@ -143,6 +155,7 @@ public readonly record struct VersionGates(byte ClusterVersion)
             or (>= CommandType.ClaimName and <= CommandType.ReserveTurn) => ClusterVersion >= 2,
             CommandType.SendMessage => HasMessages,
             CommandType.CancelTree or CommandType.CancelEvents => HasTrees,
+            CommandType.BackfillSchedule => HasBackfill,
             CommandType.TestOnly => ClusterVersion == ClusterVersions.TestOnly,
             _ => false,
         };

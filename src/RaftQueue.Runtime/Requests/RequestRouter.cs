@@ -48,7 +48,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         Task<CommandOutcome> completion = request.Task;
         NotAppliedReason reason =
             EntryHeader.Size + CommandFrame.HeaderSize + body.Length > node.Wal.MaxEntryBytes ? NotAppliedReason.TooLarge
-            : type is CommandType.Enqueue or CommandType.PutSchedule or CommandType.RunSchedule && replica.Loop.Identity.IsStray
+            : type is CommandType.Enqueue or CommandType.PutSchedule or CommandType.RunSchedule or CommandType.BackfillSchedule
+            && replica.Loop.Identity.IsStray
                 ? NotAppliedReason.Stray
             : ExceedsKeyShare(request) ? NotAppliedReason.KeyShareUsed
             : node.Replies.Add(request);

@@ -4,18 +4,17 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The occurrences of a recurring schedule, defined by a cron expression in a time zone or by a fixed period. Immutable.
+/// The occurrences of a recurring schedule, defined by a cron expression, a fixed period or a number of months. They continue
+/// beyond the schedule's end. Immutable.
 /// </summary>
 public sealed class Recurrence
 {
-    private readonly Cron? _cron;
-    private readonly long _everyMs;
+    private readonly Func<long, long?> _next;
 
-    private Recurrence(Cron? cron, long everyMs)
-    {
-        _cron = cron;
-        _everyMs = everyMs;
-    }
+    /// <summary>The period, if it is fixed.</summary>
+    private readonly long? _everyMs;
+
+    private Recurrence(Func<long, long?> next, long? everyMs = null) => (_next, _everyMs) = (next, everyMs);
 
     /// <summary>Creates a recurrence from a cron expression. On failure, returns false and a user-facing error message.</summary>
     public static bool TryFromCron(
@@ -27,28 +26,48 @@ public sealed class Recurrence
     )
     {
         bool isCron = Cron.TryParse(expression, dayMatch, zone, out Cron? cron, out error);
-        recurrence = isCron ? new Recurrence(cron, 0) : null;
+        recurrence = isCron ? new Recurrence(cron!.Next) : null;
         return isCron;
     }
 
     /// <summary>Creates a recurrence with a fixed period of at least 1 ms.</summary>
-    public static Recurrence Every(long milliseconds) => new(null, milliseconds);
+    /// <param name="startMs">The first occurrence. Without it, the period counts from the time that is passed to a method.</param>
+    public static Recurrence Every(long milliseconds, long? startMs = null) =>
+        new(
+            afterMs => afterMs < startMs ? startMs : afterMs + milliseconds - ((afterMs - startMs ?? 0) % milliseconds),
+            milliseconds
+        );
+
+    /// <summary>
+    /// Creates the recurrence of a stored schedule with this machine's time zone data. On failure, returns false and a
+    /// user-facing error message.
+    /// </summary>
+    public static bool TryCreate(ScheduleTiming schedule, [NotNullWhen(true)] out Recurrence? recurrence, out string error)
+    {
+        (recurrence, error) = (null, "");
+        long? startMs = schedule.StartAtMs;
+        if (schedule.EveryMs is { } everyMs)
+            recurrence = Every(everyMs, startMs);
+        else if (!ZoneDatabase.System.TryFind(schedule.TimeZone, out ZoneRules? zone, out error))
+            return false;
+        else if (schedule.EveryMonths is { } months)
+            recurrence = new(new MonthlyAnchor(startMs!.Value, months, zone).Next);
+        else if (Cron.TryParse(schedule.Cron!, schedule.DayMatch, zone, out Cron? cron, out error))
+            recurrence = new(afterMs => cron.Next(afterMs < startMs ? startMs.Value - 1 : afterMs));
+        return recurrence is not null;
+    }
 
     /// <summary>
     /// Computes the next times of a stored schedule with this machine's time zone data. Returns false and a user-facing error
     /// message if there are none.
     /// </summary>
-    /// <param name="missedUntilMs">Of the occurrences until this time, only the last is returned.</param>
+    /// <param name="missedUntilMs">Of the occurrences until this time and before the end, only the last is returned.</param>
     public static bool TryContinue(ScheduleTiming schedule, long missedUntilMs, out List<long> times, out string error)
     {
-        (times, error) = ([], "");
-        Recurrence? recurrence = null;
-        if (schedule.EveryMs is { } everyMs)
-            recurrence = Every(everyMs);
-        else if (ZoneDatabase.System.TryFind(schedule.TimeZone, out ZoneRules? zone, out error))
-            TryFromCron(schedule.Cron!, schedule.DayMatch, zone, out recurrence, out error);
-        if (recurrence is null)
+        times = [];
+        if (!TryCreate(schedule, out Recurrence? recurrence, out error))
             return false;
+        missedUntilMs = Math.Min(missedUntilMs, schedule.EndAtMs - 1 ?? long.MaxValue);
         times = recurrence.Next(recurrence.BeforeLast(schedule.AfterMs, missedUntilMs), schedule.FreeCapacity);
         error = times.Count == 0 ? "The schedule has no further occurrence." : "";
         return times.Count > 0;
@@ -58,12 +77,13 @@ public sealed class Recurrence
     /// Returns the next occurrences after <paramref name="afterMs"/>, which is an earlier occurrence or the schedule's start. All
     /// times are Unix milliseconds.
     /// </summary>
-    public List<long> Next(long afterMs, int count)
+    public List<long> Next(long afterMs, int count) => [.. After(afterMs).Take(count)];
+
+    /// <inheritdoc cref="Next(long, int)"/>
+    public IEnumerable<long> After(long afterMs)
     {
-        var times = new List<long>(count);
-        for (long? time = Next(afterMs); time is { } next && times.Count < count; time = Next(next))
-            times.Add(next);
-        return times;
+        for (long? time = Next(afterMs); time is { } next; time = Next(next))
+            yield return next;
     }
 
     /// <summary>
@@ -74,14 +94,14 @@ public sealed class Recurrence
     {
         if (Next(afterMs) is not { } first || first > untilMs)
             return afterMs;
-        if (_cron is null)
-            return afterMs + (((untilMs - afterMs) / _everyMs - 1) * _everyMs);
+        if (_everyMs is { } everyMs)
+            return first + (((untilMs - first) / everyMs - 1) * everyMs);
         long low = afterMs;
         long high = untilMs;
         while (high - low > 1)
         {
             long middle = low + ((high - low) / 2);
-            if (_cron.Next(middle) <= untilMs)
+            if (Next(middle) <= untilMs)
                 low = middle;
             else
                 high = middle;
@@ -90,8 +110,5 @@ public sealed class Recurrence
         return low;
     }
 
-    private long? Next(long afterMs) =>
-        _cron is not null ? _cron.Next(afterMs)
-        : afterMs + _everyMs <= JobLimits.MaxTimeMs ? afterMs + _everyMs
-        : null;
+    private long? Next(long afterMs) => _next(afterMs) is <= JobLimits.MaxTimeMs and long time ? time : null;
 }

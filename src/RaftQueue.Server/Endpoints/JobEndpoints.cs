@@ -40,9 +40,15 @@ internal static class JobEndpoints
             "/v1/jobs/{id}/dependencies",
             server.Handle(ReadDependencies, WorkLane.NewWork, ListDependenciesAsync)
         );
-        routes.MapPatch("/v1/jobs/{id}", server.Handle(AccessPolicy.Operate, WorkLane.NewWork, ChangeAsync));
-        routes.MapDelete("/v1/jobs/{id}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, CancelAsync));
-        routes.MapPost("/v1/jobs/{id}/retry", server.Handle(AccessPolicy.Operate, WorkLane.NewWork, RetryAsync));
+        routes
+            .MapPatch("/v1/jobs/{id}", server.Handle(AccessPolicy.Operate, WorkLane.NewWork, ChangeAsync))
+            .WithMetadata(Preconditions.IfMatch);
+        routes
+            .MapDelete("/v1/jobs/{id}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, CancelAsync))
+            .WithMetadata(Preconditions.IfMatch);
+        routes
+            .MapPost("/v1/jobs/{id}/retry", server.Handle(AccessPolicy.Operate, WorkLane.NewWork, RetryAsync))
+            .WithMetadata(Preconditions.IfMatch);
         LongJobEndpoints.Map(routes, server);
         MessageEndpoints.Map(routes, server);
     }

@@ -15,6 +15,9 @@ namespace RaftQueue.Server.Endpoints;
 /// <summary>Writes one encoded queue, schedule or limit to a response. Returns false if it cannot be decoded.</summary>
 internal delegate bool TryWriteRow(ReplyWriter reply, Caller caller, ShardId shard, scoped ref MessagePackReader row, long nowMs);
 
+/// <summary>Reads each shard's first rows after a name.</summary>
+internal delegate Task<ReadOutcome[]> ReadRows(RequestContext context, ReadConsistency consistency, byte[] after, int limit);
+
 /// <summary>
 /// Writes responses for named resources (queues, schedules and limits), either as a listing ordered by name or as a single row. A
 /// cursor encodes the last name on the page, so it is valid on any node.
@@ -22,12 +25,21 @@ internal delegate bool TryWriteRow(ReplyWriter reply, Caller caller, ShardId sha
 /// <remarks><c>combine</c> merges rows that have the same name in several shards.</remarks>
 internal sealed class NameListing(
     string member,
-    Func<RequestContext, ReadConsistency, byte[], int, Task<ReadOutcome[]>> readRows,
+    Func<QueryParameters, ReadRows> readFilter,
     TryWriteRow tryWriteRow,
     Func<ReadOutcome[], ReadOutcome[]>? combine = null
 )
 {
     private readonly byte[] _member = Encoding.UTF8.GetBytes(member);
+
+    /// <summary>Creates a listing that has no filter.</summary>
+    public NameListing(
+        string member,
+        ReadRows readRows,
+        TryWriteRow tryWriteRow,
+        Func<ReadOutcome[], ReadOutcome[]>? combine = null
+    )
+        : this(member, _ => readRows, tryWriteRow, combine) { }
 
     public async Task<Problem?> ListAsync(RequestContext context)
     {
@@ -35,6 +47,7 @@ internal sealed class NameListing(
         int limit = query.Limit();
         byte[] after = ReadCursor(query);
         ReadConsistency consistency = query.Consistency();
+        ReadRows readRows = readFilter(query);
         if (query.End() is { } error)
             return error;
         ReadOutcome[] reads = await readRows(context, consistency, after, limit);

@@ -199,6 +199,8 @@ internal static class RequestHandler
         // The role is checked after admission, because confirming a token can cost a round trip to the leader.
         if (!await server.Services.Access.TryAdmitAsync(context.Caller, PolicyOf(request, policy)))
             return Authentication.Unconfirmed;
+        if (Preconditions.RejectUnsupported(context.Http) is { } unsupported)
+            return unsupported;
         long startMs = server.Admission.NowMs;
         using IDisposable? permit = await server.Limiter.AcquireAsync(
             context.Caller,

@@ -109,7 +109,7 @@ public sealed class CronMistakeTests(SecuredCluster cluster) : IClassFixture<Sec
         byte[] bytes = Encoding.ASCII.GetBytes(name);
         using var buffer = new PooledBuffer();
         var spec = new ScheduleSpec { Cron = Encoding.ASCII.GetBytes(cron), Job = "{}"u8 };
-        var schedule = new ScheduleDefinition(buffer, bytes, bytes, spec, new JobSpec());
+        var schedule = new ScheduleDefinition(buffer, new ScheduleWrite(bytes), bytes, spec, new JobSpec());
         await cluster.HostOf(1).Server.Services.Schedules.PutAsync(Caller.Anonymous, schedule);
     }
 }

@@ -169,6 +169,10 @@ internal static class Outcomes
                 "The cluster has reached its capacity. New work is rejected until jobs are finished or deleted. "
                     + "Dead jobs count too."
             ),
+            ResultCode.BackfillTooLarge => new Problem(
+                ProblemCode.PayloadTooLarge,
+                $"The jobs of a backfill can have at most {JobLimits.MaxBackfillBytes >> 20} MiB together. Backfill the period in parts."
+            ),
             ResultCode.SchedulesFull => new Problem(
                 ProblemCode.TooManySchedules,
                 $"The limit of {JobLimits.MaxSchedules:N0} schedules per shard, or this token's share of it, has been reached."

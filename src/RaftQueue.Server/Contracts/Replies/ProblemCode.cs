@@ -23,7 +23,7 @@ public sealed record ProblemCode(string Text, int Status, string Title)
     );
     public static readonly ProblemCode WrongState = new("wrong_state", 409, "Not allowed in the current state");
     public static readonly ProblemCode UpgradeRequired = new("upgrade_required", 409, "The cluster version is too old");
-    public static readonly ProblemCode VersionMismatch = new("version_mismatch", 412, "The job's version does not match");
+    public static readonly ProblemCode VersionMismatch = new("version_mismatch", 412, "The version does not match");
     public static readonly ProblemCode PayloadTooLarge = new("payload_too_large", 413, "Payload too large");
     public static readonly ProblemCode UnsupportedMediaType = new("unsupported_media_type", 415, "Unsupported media type");
     public static readonly ProblemCode QueueFull = new("queue_full", 429, "The queue is full");

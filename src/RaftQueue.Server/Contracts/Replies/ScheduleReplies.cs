@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using System.Text.Json;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
@@ -24,17 +25,7 @@ internal static class ScheduleReplies
             return false;
         reply.BeginObject();
         reply.Member("name"u8, schedule.Name);
-        if (schedule.Spec.EveryMs is { } everyMs)
-        {
-            reply.Member("everyMs"u8, everyMs);
-        }
-        else
-        {
-            reply.Member("cron"u8, schedule.Spec.Cron);
-            reply.Member("timeZone"u8, schedule.Spec.TimeZone.IsEmpty ? "UTC"u8 : schedule.Spec.TimeZone);
-            reply.Member("dayMatch"u8, schedule.Spec.DayMatch == DayMatch.Both ? "both" : "either");
-        }
-
+        WriteTiming(reply, schedule.Spec);
         reply.Member("queue"u8, queue);
         reply.Name("job"u8);
         reply.JsonText(caller.ReadsPayloads ? schedule.Spec.Job : WithoutPayload(schedule.Spec.Job));
@@ -52,6 +43,8 @@ internal static class ScheduleReplies
         reply.Member("overlap"u8, schedule.Spec.SkipsOverlap ? "skip" : "allow");
         reply.Member("paused"u8, schedule.Paused);
         long[] nextRuns = Next(schedule, nowMs, out string? error);
+        if (nextRuns.Length == 0 && error is null)
+            reply.Member("ended"u8, true);
         reply.BeginArray("nextRuns"u8);
         foreach (long time in nextRuns)
             reply.Time(time);
@@ -71,8 +64,58 @@ internal static class ScheduleReplies
             WriteError(reply, at, problem.Code.Text, problem.Detail);
         }
 
+        if (schedule.Tag is { } tag)
+            reply.Member("etag"u8, TextOf(tag));
         reply.EndObject();
         return true;
+    }
+
+    public static bool TryWriteBackfill(ReplyWriter reply, BackfillOutcome backfill)
+    {
+        if (backfill.ReadView() is not { } view)
+            return false;
+        reply.BeginObject();
+        reply.BeginArray("jobs"u8);
+        foreach ((long timeMs, ulong sequence, long slot) in view.Jobs)
+        {
+            reply.BeginObject();
+            WriteTime(reply, "scheduledFor"u8, timeMs);
+            if (sequence != 0)
+                reply.Member("id"u8, new JobId(sequence, backfill.Outcome.Shard, slot).ToString());
+            reply.EndObject();
+        }
+
+        reply.EndArray();
+        reply.Member("etag"u8, TextOf(view.Tag));
+        reply.EndObject();
+        return true;
+    }
+
+    /// <summary>Returns an entity tag without its quotes.</summary>
+    public static string TextOf(long tag) => tag.ToString("x", CultureInfo.InvariantCulture);
+
+    private static void WriteTiming(ReplyWriter reply, scoped in ScheduleSpec spec)
+    {
+        if (!spec.Cron.IsEmpty)
+            reply.Member("cron"u8, spec.Cron);
+        if (spec.EveryMonths is { } months)
+            reply.Member("everyMonths"u8, months);
+        if (spec.EveryMs is { } everyMs)
+            reply.Member("everyMs"u8, everyMs);
+        else
+            reply.Member("timeZone"u8, spec.TimeZone.IsEmpty ? "UTC"u8 : spec.TimeZone);
+        if (!spec.Cron.IsEmpty)
+            reply.Member("dayMatch"u8, spec.DayMatch == DayMatch.Both ? "both" : "either");
+        WriteTime(reply, "startAt"u8, spec.StartAtMs);
+        WriteTime(reply, "endAt"u8, spec.EndAtMs);
+    }
+
+    private static void WriteTime(ReplyWriter reply, ReadOnlySpan<byte> name, long? timeMs)
+    {
+        if (timeMs is null)
+            return;
+        reply.Name(name);
+        reply.Time(timeMs.Value);
     }
 
     private static ReadOnlySpan<byte> WithoutPayload(ReadOnlySpan<byte> job)
@@ -94,20 +137,24 @@ internal static class ScheduleReplies
         return output.WrittenSpan;
     }
 
-    /// <summary>Returns the next run times: those stored in the state, followed by ones that this node computes.</summary>
+    /// <summary>Returns the next run times before the end: those in the state, followed by ones that this node computes.</summary>
     /// <param name="error">Why the schedule gets no further times, or null.</param>
     private static long[] Next(scoped in ScheduleView schedule, long nowMs, out string? error)
     {
         error = null;
-        long[] times = schedule.Times;
-        if (times.Length > JobLimits.KnownScheduleTimes / 2)
-            return times[..NextRuns];
-        var timing = ScheduleTiming.Of([], schedule.Number, schedule.Spec, schedule.KnownThroughMs, times.Length);
-        if (!Recurrence.TryContinue(timing with { FreeCapacity = NextRuns }, 0, out List<long> further, out string cause))
-            error = cause;
-        long[] next = [.. times.Concat(further).Take(NextRuns)];
+        long endMs = schedule.Spec.EndAtMs ?? long.MaxValue;
+        IEnumerable<long> times = schedule.Times;
+        if (schedule.Times.Length <= JobLimits.KnownScheduleTimes / 2 && schedule.KnownThroughMs < endMs - 1)
+        {
+            var timing = ScheduleTiming.Of([], schedule.Number, schedule.Spec, schedule.KnownThroughMs, schedule.Times.Length);
+            if (!Recurrence.TryContinue(timing with { FreeCapacity = NextRuns }, 0, out List<long> further, out string cause))
+                error = cause;
+            times = times.Concat(further);
+        }
+
+        long[] next = [.. times.TakeWhile(time => time < endMs).Take(NextRuns)];
         // A schedule fires only while two times are stored. This node may know a time zone that the leader lacks.
-        if (error is null && times.Length < 2 && next[0] < nowMs - JobLimits.MissedScheduleMs)
+        if (error is null && schedule.Times.Length < 2 && next is [long first, ..] && first < nowMs - JobLimits.MissedScheduleMs)
             error = "The leader has not stored the schedule's next times. Check its log and its disk space.";
         return next;
     }
@@ -115,8 +162,7 @@ internal static class ScheduleReplies
     private static void WriteError(ReplyWriter reply, long at, string code, string detail)
     {
         reply.BeginObject("lastError"u8);
-        reply.Name("at"u8);
-        reply.Time(at);
+        WriteTime(reply, "at"u8, at);
         reply.Member("code"u8, code);
         reply.Member("detail"u8, detail);
         reply.EndObject();

@@ -6,19 +6,36 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>The body of a PUT of a recurring schedule.</summary>
-/// <param name="schedule">A valid schedule name.</param>
-public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch, byte[] schedule) : BodyRequest
+public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch, ScheduleWrite write) : BodyRequest
 {
-    private static readonly Fields Names = new("cron", "timeZone", "everyMs", "queue", "job", "missed", "overlap", "dayMatch");
+    /// <summary>The start of the year 2400. Cron expressions have no occurrences from 2500 on.</summary>
+    private const long MaxStartMs = 13_569_465_600_000;
+
+    private static readonly Fields Names = new(
+        "cron",
+        "timeZone",
+        "everyMs",
+        "everyMonths",
+        "startAt",
+        "endAt",
+        "queue",
+        "job",
+        "missed",
+        "overlap",
+        "dayMatch"
+    );
     private static readonly Fields MissedWords = new("one", "skip", "all");
     private static readonly Fields OverlapWords = new("allow", "skip");
     private static readonly Fields DayMatchWords = new("either", "both");
 
     private readonly RequestErrors _errors = scratch.Errors;
-    private MissedChoice _missed;
+    private MissedChoice? _missed;
     private DayMatch? _dayMatch;
     private bool _skipsOverlap;
     private long? _everyMs;
+    private int? _everyMonths;
+    private long? _startAtMs;
+    private long? _endAtMs;
     private string? _cron;
     private string? _zone;
 
@@ -56,11 +73,20 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
                 case "everyMs":
                     _everyMs = FieldReading.Duration(ref reader, _errors, name, ScheduleSpec.MinEveryMs);
                     break;
+                case "everyMonths":
+                    _everyMonths = (int?)FieldReading.Integer(ref reader, _errors, name, 1, ScheduleSpec.MaxEveryMonths);
+                    break;
+                case "startAt":
+                    _startAtMs = Time(ref reader, name);
+                    break;
+                case "endAt":
+                    _endAtMs = Time(ref reader, name);
+                    break;
                 case "queue":
                     Queue = FieldReading.String(ref reader, _errors, name, QueueName.MaxLength).ToArray();
                     break;
                 case "missed":
-                    _missed = (MissedChoice)(FieldReading.Choice(ref reader, _errors, name, MissedWords) ?? 0);
+                    _missed = (MissedChoice?)FieldReading.Choice(ref reader, _errors, name, MissedWords);
                     break;
                 case "overlap":
                     _skipsOverlap = FieldReading.Choice(ref reader, _errors, name, OverlapWords) == 1;
@@ -115,46 +141,66 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
         _errors.Leave();
     }
 
+    /// <summary>Reads a time. Those before 1970 are parsed as 0, which would move a monthly schedule to another day.</summary>
+    private long? Time(scoped ref ValueReader reader, string name)
+    {
+        long? timeMs = FieldReading.Time(ref reader, _errors, name);
+        if (timeMs == 0)
+            _errors.Add(name, "Must be after 1970-01-01T00:00:00Z.");
+        return timeMs;
+    }
+
     private void CheckTimes()
     {
-        if (_cron is null)
+        (string Field, string Error)? mistake = (_cron, _everyMs, _everyMonths) switch
         {
-            if (_everyMs is null)
-                _errors.Add("cron", "A schedule requires either cron, such as \"0 5 * * *\", or everyMs.");
-            else if (_zone is not null)
-                _errors.Add("timeZone", "Is only allowed with cron; everyMs does not depend on a time zone.");
-            else if (_dayMatch is not null)
-                _errors.Add("dayMatch", "Is only allowed with cron.");
-        }
-        else if (_everyMs is not null)
-        {
-            _errors.Add("everyMs", "cron and everyMs are mutually exclusive.");
-        }
-        else if (_zone is not null && ZoneDatabase.IsMachineSpecific(_zone))
-        {
-            _errors.Add("timeZone", $"{_zone} can differ between nodes. Use an IANA name, such as Europe/Berlin.");
-        }
+            (null, null, null) => ("cron", "A schedule requires cron, such as \"0 5 * * *\", everyMs or everyMonths."),
+            (not null, not null, _) => ("everyMs", "cron and everyMs are mutually exclusive."),
+            (not null, _, not null) or (_, not null, not null) => ("everyMonths", "Cannot be combined with cron or everyMs."),
+            (_, not null, _) when _zone is not null => (
+                "timeZone",
+                "Is only allowed with cron or everyMonths; everyMs does not depend on a time zone."
+            ),
+            (null, _, _) when _dayMatch is not null => ("dayMatch", "Is only allowed with cron."),
+            (_, _, not null) when _startAtMs is null => (
+                "startAt",
+                "Is required with everyMonths, which repeats its day and time."
+            ),
+            _ when _startAtMs >= MaxStartMs => ("startAt", "Must be before the year 2400."),
+            _ when _endAtMs < _startAtMs => ("endAt", "Must not be before startAt."),
+            _ when _zone is not null && ZoneDatabase.IsMachineSpecific(_zone) => (
+                "timeZone",
+                $"{_zone} can differ between nodes. Use an IANA name, such as Europe/Berlin."
+            ),
+            _ => null,
+        };
+        if (mistake is var (field, error))
+            _errors.Add(field, error);
         else if (!ZoneDatabase.System.TryFind(_zone, out ZoneRules? zone, out string zoneError))
-        {
             _errors.Add("timeZone", zoneError);
-        }
-        else if (!Recurrence.TryFromCron(_cron, _dayMatch ?? default, zone, out Recurrence? recurrence, out string error))
+        else if (_cron is not null)
+            CheckCron(_cron, zone);
+    }
+
+    private void CheckCron(string cron, ZoneRules zone)
+    {
+        if (!Recurrence.TryFromCron(cron, _dayMatch ?? default, zone, out Recurrence? recurrence, out string error))
         {
-            string last = _cron.TrimEnd().Split(' ', '\t')[^1];
+            string last = cron.TrimEnd().Split(' ', '\t')[^1];
             _errors.Add(
                 "cron",
                 ZoneDatabase.System.TryFind(last, out _, out _)
                     ? $"{last} is a time zone. Remove it, and set it as the schedule's time zone."
-                    : CronDialect.ErrorOf(_cron) ?? error
+                    : CronDialect.ErrorOf(cron) ?? error
             );
         }
         else if (recurrence.Next(0, 1).Count == 0)
         {
-            _errors.Add("cron", CronDialect.ErrorOf(_cron) ?? "This expression never matches a date.");
+            _errors.Add("cron", CronDialect.ErrorOf(cron) ?? "This expression never matches a date.");
         }
-        else if (CronDialect.ErrorOf(_cron) is { } foreign)
+        else if (CronDialect.ErrorOf(cron) is { } foreign)
         {
-            Foreign = (_cron, Problem.At(ProblemCode.InvalidRequest, "/cron", foreign));
+            Foreign = (cron, Problem.At(ProblemCode.InvalidRequest, "/cron", foreign));
         }
     }
 
@@ -165,12 +211,15 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
             Cron = Encoding.UTF8.GetBytes(_cron ?? ""),
             TimeZone = Encoding.UTF8.GetBytes(_zone is null ? "" : ZoneDatabase.System.SpellingOf(_zone)),
             EveryMs = _everyMs,
-            Missed = _missed,
+            EveryMonths = _everyMonths,
+            StartAtMs = _startAtMs,
+            EndAtMs = _endAtMs,
+            Missed = _missed ?? (_everyMonths is null ? MissedChoice.One : MissedChoice.All),
             SkipsOverlap = _skipsOverlap,
             Job = text,
             DayMatch = _dayMatch ?? default,
         };
-        Definition = new ScheduleDefinition(scratch.Command, schedule, Queue, spec, job);
+        Definition = new ScheduleDefinition(scratch.Command, write, Queue, spec, job);
         if (Definition.IsTooLarge)
             _errors.Add(ProblemCode.PayloadTooLarge, "job", "Is too large for a schedule.");
     }

@@ -1,0 +1,44 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http;
+using RaftQueue.Jobs;
+using RaftQueue.MessagePack;
+using RaftQueue.Server.Contracts;
+
+namespace RaftQueue.Server.Endpoints;
+
+/// <summary>The entity tags of schedules in HTTP headers.</summary>
+internal static class ScheduleTags
+{
+    /// <summary>Sets the <c>ETag</c> header, if the schedule has a tag.</summary>
+    public static void SetHeader(HttpResponse response, MessagePackReader schedule)
+    {
+        if (ScheduleView.TryRead(ref schedule, out ScheduleView view) && view.Tag is { } tag)
+            response.Headers.ETag = $"\"{ScheduleReplies.TextOf(tag)}\"";
+    }
+
+    /// <summary>Reads <c>If-None-Match: *</c>, or <c>If-Match</c> with or without quotes.</summary>
+    public static Problem? ReadCondition(HttpRequest request, out ScheduleCondition condition)
+    {
+        condition = default;
+        IHeaderDictionary headers = request.Headers;
+        if (headers.IfNoneMatch.Count > 0)
+        {
+            condition = ScheduleCondition.Absent;
+            return headers.IfNoneMatch == "*" && headers.IfMatch.Count == 0
+                ? null
+                : Problem.Invalid("If-None-Match must be *, and cannot be combined with If-Match.");
+        }
+
+        if (headers.IfMatch.Count == 0)
+            return null;
+        string text = headers.IfMatch.ToString();
+        if (text.Length == 0 || text.Contains(','))
+            return Problem.Invalid("If-Match must be * or a single entity tag, as shown in the schedule's etag field.");
+        bool isNumber = long.TryParse(text.Trim('"'), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long tag);
+        condition =
+            text == "*" ? ScheduleCondition.Exists
+            : isNumber && ScheduleCondition.IsTag(tag) ? new(tag)
+            : ScheduleCondition.Never;
+        return null;
+    }
+}

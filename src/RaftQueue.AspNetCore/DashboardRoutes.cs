@@ -1,6 +1,10 @@
 namespace RaftQueue.AspNetCore;
 
 /// <summary>The only requests that reach a node. The forwarded path is built from the template, not copied.</summary>
+/// <remarks>
+/// Add every new request of the dashboard here. Existing views must keep working without it, because an application may use an
+/// older package.
+/// </remarks>
 internal static class DashboardRoutes
 {
     public const string Parameter = "resource";

@@ -13,6 +13,9 @@ namespace RaftQueue.Client;
 /// effect. Payloads and results use <see cref="RaftQueueClientOptions.JsonSerializerOptions"/>.
 /// </remarks>
 // The overloads with options have priority, because the compiler would otherwise take "new() { … }" for a CancellationToken.
+// Unlike virtual methods, an interface hides disposal and the administration and lease clients. Its calls are not extension
+// methods, which a mock cannot verify. A new setting is a property of the options, so that the token stays last. Applications may
+// implement the interface, so a method that is added within a major version needs a default implementation.
 public interface IRaftQueueClient
 {
     /// <summary>

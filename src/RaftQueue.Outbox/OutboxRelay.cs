@@ -16,6 +16,9 @@ namespace RaftQueue.Outbox;
 /// Receives one message for each cause that makes the database, the cluster or a queue unavailable, and one when it recovers.
 /// </param>
 /// <param name="schema">The database schema that contains the tables, or null for the connection's default.</param>
+// The relay polls, because logical replication needs server settings, retains the database's log while the relay is down, and
+// differs between databases. Every poll starts from the first row that is not held, because transactions do not commit in the
+// order of their ids.
 public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, ILogger logger, string? schema = null)
 {
     /// <summary>

@@ -8,6 +8,10 @@ namespace RaftQueue.Outbox;
 /// The lease that makes one relay the active one. It is the single row of <c>raftqueue_outbox_lease</c>, and it expires by the
 /// database's clock. Relays can still overlap for one request per queue, which the cluster deduplicates.
 /// </summary>
+/// <remarks>
+/// An advisory lock would end as soon as a relay is killed, but behind a pooler in transaction mode, it would stay with a server
+/// connection that the relay no longer uses.
+/// </remarks>
 /// <param name="holder">Identifies the relay. It must differ between any two relays.</param>
 internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, string holder, LeaseDuration duration) : IDisposable
 {

@@ -4,6 +4,7 @@ namespace RaftQueue.Outbox;
 /// Visits the first held row of every group, a few at a time, to notice that it was corrected or deleted, or that the cluster now
 /// accepts it. Visits that change nothing take at most a fifth of the relay's time, however many rows are held.
 /// </summary>
+/// <remarks>Watching for changes to the rows would not be enough, because the remedy can be a setting of the cluster.</remarks>
 internal sealed class RetryPass(OutboxTable table)
 {
     private const int MaxRows = 50;

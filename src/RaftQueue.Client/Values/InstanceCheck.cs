@@ -11,6 +11,11 @@ namespace RaftQueue.Client;
 /// Checks each object of one type as it is written. If the reader will not assign one of its members, the object is read back,
 /// and that member's JSON is compared. The values of private fields are never read.
 /// </summary>
+/// <remarks>
+/// A private field may be a cache, so comparing it would reject an object once a method had been called. Reading every object
+/// back would allocate 70 times as much as the serializer. The check therefore misses private state that no property shows, a
+/// constructor that transforms its argument, and an omitted member whose initial value differs between objects.
+/// </remarks>
 internal sealed class InstanceCheck(JsonTypeInfo info)
 {
     private const string Advice =

@@ -8,6 +8,7 @@ namespace RaftQueue.Hangfire;
 /// Holds the permit of a limit for a job that was enqueued without that limit. A job's limits cannot be changed, so this leases
 /// an empty job that has the limit, in a queue of its own. A crash frees the permit when that lease expires.
 /// </summary>
+/// <remarks>Replacing the job would change its id and lose its continuations.</remarks>
 internal sealed class BorrowedPermit : IDisposable
 {
     /// <summary>How soon the empty job is replaced if it was lost, for example with the response to its lease.</summary>

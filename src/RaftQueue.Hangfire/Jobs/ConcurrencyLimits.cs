@@ -10,6 +10,7 @@ namespace RaftQueue.Hangfire;
 /// Implements <c>[DisableConcurrentExecution]</c> with named limits. Each resource is a limit of one running job, so a job that
 /// cannot start waits in its queue instead of occupying a worker.
 /// </summary>
+/// <remarks>A group would not apply across queues, and would block other jobs while one waits for its retry.</remarks>
 internal sealed class ConcurrencyLimits(RaftQueueStorage storage)
 {
     private const string Prefix = "hangfire:lock:";

@@ -7,6 +7,10 @@ namespace RaftQueue.Hangfire;
 /// Reconciles two notions of a finished parent. For the cluster, a dead job is finished: its dependents die with it, or become
 /// ready if they run after a failure. For Hangfire, only Succeeded and Deleted are final, so all of them are still awaiting.
 /// </summary>
+/// <remarks>
+/// A worker therefore polls the ancestors of an <c>OnAnyFinishedState</c> continuation. A third <c>onDependencyFailure</c> policy
+/// would avoid that, but would add a concept to the state machine and to every client for one Hangfire option.
+/// </remarks>
 internal static class Continuations
 {
     private const string DependencyReason = "dependency";

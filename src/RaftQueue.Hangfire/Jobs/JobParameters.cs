@@ -14,6 +14,10 @@ namespace RaftQueue.Hangfire;
 /// written atomically with the outcome and arrives with the next lease. An attempt that is running, has succeeded or has crashed
 /// has no such line, so a run also makes a <see cref="ParameterSnapshot"/>.
 /// </summary>
+/// <remarks>
+/// The attempt number cannot serve as the retry count, because it also counts expired leases. A reschedule could replace the
+/// payload, but would show a failure as a success.
+/// </remarks>
 internal sealed class JobParameters
 {
     public const string RecurringJobId = "RecurringJobId";

@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>Access tokens and the audit log. See docs/decisions/0020-access-tokens.md.</summary>
+/// <summary>Access tokens and the audit log. See docs/internals/architecture.md#access-tokens.</summary>
 public sealed partial class JobStore
 {
     private readonly RecentKeys _recentKeys = new();

@@ -4,9 +4,15 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Counts how much of a shared resource each token name holds, and limits that to four times what remains free. One token
-/// therefore gets at most 80%, and each further one at most 80% of the rest. A null name is exempt. Not thread-safe. See
-/// docs/decisions/0030-token-shares.md.
+/// therefore gets at most 80%, and each further one at most 80% of the rest. A null name is exempt. Not thread-safe.
 /// </summary>
+/// <remarks>
+/// This is the dynamic threshold of shared-memory switches (Choudhury and Hahne, 1998). A setting for each resource would protect
+/// no team until it was set, and an equal split would waste the capacity of idle tokens. Nothing is preempted, and a team with
+/// many tokens can use up a small bound. Stored jobs have quotas instead, because they stay for days. The state machine counts
+/// its resources by queue patterns, because only the first shard knows the names of tokens. Idempotency keys are counted in a
+/// node's memory, because an owner would enlarge ten million records.
+/// </remarks>
 public sealed class TokenShares
 {
     public const int HeldPerFree = 4;

@@ -6,6 +6,10 @@ namespace RaftQueue.Jobs;
 /// Finds the jobs of this shard that have a given job, of any shard, as their parent or as a dependency. An entry belongs to the
 /// successor and is removed with it, so a job does not grow with the number of its successors.
 /// </summary>
+/// <remarks>
+/// The subscriptions of dependents cannot serve as this index, because they do not name the dependents in other shards. A list in
+/// the predecessor would need messages from those shards, and a flow id would fail when one job joins two flows.
+/// </remarks>
 /// <param name="tree">
 /// One entry per link: the predecessor's sequence number, its shard combined with the low bits of the successor's sequence
 /// number, which keep the successors in enqueue order, and the successor's slot.

@@ -7,6 +7,9 @@ namespace RaftQueue.Jobs;
 /// history can be in any shard, and applying the log cannot read other shards. Each leader plans a quota for all shards in the
 /// same way, from the <see cref="HistoryCandidates"/> of the others, and proposes its own part.
 /// </summary>
+/// <remarks>
+/// The state machine only verifies that each job may be removed, so the thresholds can change without a cluster version.
+/// </remarks>
 public sealed class HistoryPlan
 {
     private const int StatePercent = 70;

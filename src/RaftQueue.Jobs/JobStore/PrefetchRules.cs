@@ -1,6 +1,10 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>Decides which jobs may wait in a worker. See docs/decisions/0028-adaptive-prefetch.md.</summary>
+/// <summary>Decides which jobs may wait in a worker.</summary>
+/// <remarks>
+/// A waiting job holds a lease, so its timeout is running. Restarting that would need a write per job. Without the rule on
+/// backlogs, four workers on four groups are up to 38% slower.
+/// </remarks>
 internal sealed class PrefetchRules(ShardState state) : JobStorePart(state)
 {
     /// <summary>A timeout counts from the grant. A worker's longest wait of 100 ms is 1% of this one.</summary>

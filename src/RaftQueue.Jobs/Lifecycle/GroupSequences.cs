@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Implements ordered batches. A sequence is the head of a serial group and the jobs after it, leased by one request. See
-/// docs/decisions/0049-ordered-batches.md.
+/// docs/decisions/0041-order-does-not-depend-on-timing.md.
 /// </summary>
 /// <remarks>
 /// Each member holds a group slot while it is leased, and has a stored position in the group's wait list. A member whose lease

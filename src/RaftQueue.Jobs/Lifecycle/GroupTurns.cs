@@ -9,7 +9,7 @@ namespace RaftQueue.Jobs;
 /// </summary>
 /// <remarks>
 /// The limits are part of a subqueue's identity, so that a head that a limit holds back never hides a job that could start.
-/// Released jobs are in no subqueue. See docs/decisions/0031-groups-take-turns.md.
+/// Released jobs are in no subqueue. See docs/decisions/0041-order-does-not-depend-on-timing.md.
 /// </remarks>
 internal sealed class GroupTurns(ShardState state, LimitedJobs limited) : JobStorePart(state)
 {

@@ -9,6 +9,10 @@ namespace RaftQueue.Jobs;
 /// Reads and changes the log of the job whose run data is loaded in <see cref="JobTable.Run"/>. The log is a separate blob, so
 /// that leases and listings never read it. After a change, the caller must save the run data.
 /// </summary>
+/// <remarks>
+/// Appending rewrites the blob, up to about 17 pages. A chain of chunks would copy less, but would need its own trimming and
+/// freeing. A repeated call is recognized by a hash of its lines, so workers need no sequence numbers.
+/// </remarks>
 internal sealed class JobLogs(ShardState state) : JobStorePart(state)
 {
     private const int RememberedCalls = 8;

@@ -1,6 +1,6 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>What a node needs to compare the quotas of its shards. See docs/decisions/0029-quotas.md.</summary>
+/// <summary>What a node needs to compare the quotas of its shards.</summary>
 public sealed partial class JobStore
 {
     /// <summary>The shard's copy of the quotas, with their usage in this shard. Thread-safe.</summary>

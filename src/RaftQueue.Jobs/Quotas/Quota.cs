@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// A bound on the queues that match a pattern, across all shards: <c>[ pattern, maxQueues|nil, maxBytes|nil ]</c>. See
-/// docs/decisions/0029-quotas.md.
+/// docs/internals/architecture.md#features-that-span-shards.
 /// </summary>
 /// <param name="Pattern">A queue name, or a prefix followed by <c>*</c>.</param>
 /// <param name="MaxQueues">The maximum number of matching queues, or null for no bound.</param>

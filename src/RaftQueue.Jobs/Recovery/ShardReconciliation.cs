@@ -4,9 +4,15 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Makes the shards of one stopped node consistent with each other, although their logs end at unrelated points. The result is a
-/// state that a cluster could have reached, so it is backed up and restored like any other. See
-/// docs/decisions/0025-a-surviving-directory-becomes-a-backup.md.
+/// state that a cluster could have reached, so it is backed up and restored like any other.
 /// </summary>
+/// <remarks>
+/// Messages between shards assume that neither side forgets anything, and only a backup sees all shards at once. Reconciling
+/// after the restore would show clients shards that disagree, and cutting them at a consistent point would discard confirmed
+/// jobs. A step uses a command wherever one exists, so that it follows the data's cluster version. A new kind of state that spans
+/// shards needs a step here and in <c>RandomCutTests</c>. The skipped numbers depend on the time, so two runs give different
+/// files. A job that was retried while its dependency in another shard was dead dies again.
+/// </remarks>
 public static class ShardReconciliation
 {
     private static readonly byte[] UnknownResult = [0xc0]; // nil in MessagePack

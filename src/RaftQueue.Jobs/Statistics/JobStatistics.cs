@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs.Statistics;
 /// <summary>
 /// The last 24 hours of all queues and job types, derived from the entries that one node applies. It is not part of the
 /// replicated state, and belongs to the thread that applies the entries of its shards. See
-/// docs/decisions/0038-statistics-are-derived.md.
+/// docs/internals/architecture.md#reads-searches-and-events.
 /// </summary>
 public sealed class JobStatistics(int shards, long maxBytes = 28 << 20)
 {

@@ -7,6 +7,10 @@ namespace RaftQueue.Jobs;
 /// Defines a job's tree: the job, its events, and the trees of the children of its waits. The links are those that every cluster
 /// version stores. Children are in their parent's shard and younger than it, whereas events can be in any shard.
 /// </summary>
+/// <remarks>
+/// A root's id in every job could not select a subtree. A cancellation has no undo, because that would have to restore the waits
+/// in the opposite order.
+/// </remarks>
 internal static class TreeLinks
 {
     /// <summary>Returns the children that still exist. A wait can name only its own new children and external jobs.</summary>

@@ -6,7 +6,7 @@ namespace RaftQueue.Runtime;
 /// <summary>
 /// A loop that owns the job state of one or more shards. It applies committed entries, completes requests, runs reads between
 /// entries, and holds the leader's waiting lease requests. It works in time slices so that none of these tasks starves another.
-/// Shard s belongs to loop s modulo the number of loops. See docs/decisions/0050-shards-apply-in-parallel.md.
+/// Shard s belongs to loop s modulo the number of loops. See docs/internals/architecture.md#loops.
 /// </summary>
 internal sealed class ApplyLoop(NodeShared node, int number, JobStatistics statistics) : ILoopBody
 {

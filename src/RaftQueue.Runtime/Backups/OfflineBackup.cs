@@ -9,6 +9,9 @@ namespace RaftQueue.Runtime;
 /// Implements <c>raftqueue backup --from</c>: replays a stopped node's log on copies of its checkpoints, reconciles the shards
 /// and writes them as an ordinary backup.
 /// </summary>
+/// <remarks>
+/// One shard without a usable state prevents the backup, because an empty one would hide the loss of its queues.
+/// </remarks>
 /// <param name="Source">The disk that holds <paramref name="Directory"/>. It is only read.</param>
 /// <param name="Directory">The node's data directory.</param>
 /// <param name="Scratch">The disk that holds <paramref name="ScratchDirectory"/>.</param>

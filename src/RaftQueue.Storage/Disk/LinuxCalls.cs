@@ -6,7 +6,7 @@ namespace RaftQueue.Storage;
 
 /// <summary>
 /// Disk system calls that the runtime does not offer or whose errors it hides. RandomAccess.FlushToDisk and
-/// FileStream.Flush(true) return normally on EIO, ENOSPC and EDQUOT.
+/// FileStream.Flush(true) return normally on EROFS, EINVAL and ENOTSUP.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static partial class LinuxCalls

@@ -2,8 +2,14 @@ namespace RaftQueue.Push;
 
 /// <summary>
 /// The number of requests that one queue may have in flight, with additive increase and multiplicative decrease (Chiu and Jain,
-/// 1989). See docs/decisions/0047-push-delivery-has-a-window-per-queue.md. Times are monotonic milliseconds. Not thread-safe.
+/// 1989). Times are monotonic milliseconds. Not thread-safe.
 /// </summary>
+/// <remarks>
+/// Each queue has its own window, so that a few throttled jobs cannot stop the others. As in Cloud Tasks, the status alone
+/// signals overload. A 404 does not, or a few missing records would delay healthy jobs by minutes. Unlike in TCP, every failure
+/// halves the window, because it costs an attempt. A window finds the capacity only by exceeding it, and each process has its
+/// own.
+/// </remarks>
 internal sealed class ConcurrencyWindow(int maxSize)
 {
     private const int MinProbeIntervalMs = 250;

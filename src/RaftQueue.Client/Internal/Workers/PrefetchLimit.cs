@@ -1,7 +1,7 @@
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Estimates how many jobs a worker can start within <see cref="Horizon"/>. See docs/decisions/0028-adaptive-prefetch.md. Not
+/// Estimates how many jobs a worker can start within <see cref="Horizon"/>. See docs/internals/architecture.md#prefetching. Not
 /// thread-safe.
 /// </summary>
 internal sealed class PrefetchLimit(int concurrency, int maxPrefetch)

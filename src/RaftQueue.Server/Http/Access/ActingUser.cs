@@ -9,6 +9,10 @@ namespace RaftQueue.Server.Http;
 /// The header <c>RaftQueue-Act-As: USER;ROLES;QUEUES;PAYLOADS</c>, such as <c>ada%40example.org;read,operate;mail-*;true</c>,
 /// with which an application's dashboard names its user. The header can only narrow the permissions of the request's token.
 /// </summary>
+/// <remarks>
+/// Any token may send it, because it grants nothing. The user's name is only as trustworthy as the token's holder, so an audit
+/// entry keeps the token's name.
+/// </remarks>
 internal static class ActingUser
 {
     /// <summary>

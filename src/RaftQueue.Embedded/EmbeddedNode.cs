@@ -13,6 +13,7 @@ using RaftQueue.Server.Observability;
 namespace RaftQueue.Embedded;
 
 /// <summary>A single-node cluster that serves the HTTP API on a <see cref="NodeEndpoint"/>.</summary>
+/// <remarks>It rejects lost data at startup, because no peer could repair it.</remarks>
 internal sealed class EmbeddedNode : IDisposable
 {
     public const int MaxBodyBytes = 3 << 20;

@@ -6,6 +6,7 @@ using RaftQueue.Server.Hosting;
 namespace RaftQueue.Embedded;
 
 /// <summary>Decides which directory a host's node uses, and whether it may.</summary>
+/// <remarks>Outside Development, the path must be absolute, because the content root changes with a deployment.</remarks>
 internal sealed class NodeDirectory(string configured, bool acceptsDataLoss, IHostEnvironment environment)
 {
     private static readonly ConcurrentDictionary<string, NodeDirectory> Claims = new(StringComparer.Ordinal);

@@ -61,7 +61,8 @@ public ref struct JobSpec
 
     /// <summary>
     /// A group that only takes turns with other groups: the job neither waits for its other jobs nor holds them up. It is
-    /// ignored if the job or its queue's defaults have a <see cref="Group"/>.
+    /// ignored if the job or its queue's defaults have a <see cref="Group"/>. It is no queue setting, because an SQS queue can
+    /// exist without settings, and its dead letters must stay unordered in any queue.
     /// </summary>
     public ReadOnlySpan<byte> UnorderedGroup;
 

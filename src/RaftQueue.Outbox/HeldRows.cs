@@ -7,6 +7,9 @@ namespace RaftQueue.Outbox;
 /// column, so that polls skip them by an index and the next relay knows them. A row may be sent only if no earlier row of its
 /// group is held.
 /// </summary>
+/// <remarks>
+/// Moving a rejected row away would leave a gap in its group. In exchange, every insert also updates that index.
+/// </remarks>
 internal sealed class HeldRows(DbConnection connection, SqlDialect dialect)
 {
     private const int MaxReleasedRows = 500;

@@ -4,6 +4,7 @@ namespace RaftQueue.Client;
 /// The settings of an enqueue, such as <see cref="JobSettings.Delay"/> and <see cref="Unique"/>. A setting that is null
 /// comes from the payload's <see cref="JobOptionsAttribute"/>, then from the queue's defaults, and then from the server's.
 /// </summary>
+// A record, so that a mock compares its values. It has no payload, unlike a NewJob, which is a complete job.
 public sealed record EnqueueOptions : JobSettings
 {
     private static readonly EnqueueOptions Empty = new();

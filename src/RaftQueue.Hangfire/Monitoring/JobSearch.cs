@@ -6,6 +6,7 @@ using RaftQueue.Client.Administration;
 namespace RaftQueue.Hangfire;
 
 /// <summary>Finds and counts jobs by their state in Hangfire.</summary>
+/// <remarks>A Hangfire job is recognized by its payload, because an operator can change its tags.</remarks>
 internal sealed class JobSearch(RaftQueueClient client, LocalLeases leases)
 {
     private const int MaxPageSize = 1000;

@@ -6,6 +6,7 @@ namespace RaftQueue.JobService;
 /// Bounds the audit entries that a node writes in one interval, and counts the rest. Each token has a separate budget for each
 /// <see cref="AuditEntry.Kind"/>, so a flood cannot hide other tokens or other kinds of requests. Thread-safe.
 /// </summary>
+/// <remarks>Rejecting the requests beyond a budget would turn the audit log into a rate limit on repairs.</remarks>
 public sealed class AuditThrottle
 {
     /// <summary>How often the same request is recorded. Further repetitions do not use up the budget of their kind.</summary>

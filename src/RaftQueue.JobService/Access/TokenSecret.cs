@@ -10,6 +10,7 @@ namespace RaftQueue.JobService;
 /// SHA-256 hashes of a secret and its proofs, so a backup does not allow signing in. A secret has 256 random bits and therefore
 /// needs no slow password hash.
 /// </summary>
+/// <remarks>Faktory's greeting names no user, so the proofs of all tokens share one salt.</remarks>
 public static class TokenSecret
 {
     /// <summary>The number of hash iterations that a Faktory client is asked to apply to its password.</summary>

@@ -60,7 +60,8 @@ internal sealed class ResumeStates(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Returns whether a write resets the job's failures. A job without failures uses none of its resets.
+    /// Returns whether a write resets the job's failures. A job without failures uses none of its resets, which a healthy cursor
+    /// would otherwise exhaust in 17 minutes. A worker thus cannot predict its job's death, so a nack has thenOnlyIfDead.
     /// </summary>
     public bool ResetsFailures(in JobRecord job, scoped in ResumeWrite write) =>
         write is { Progressed: true, IsEmpty: false }

@@ -4,6 +4,7 @@ namespace RaftQueue.Jobs;
 /// Separates a job that gets a different payload from everything that its handler did for the earlier one. The handler will
 /// create its external jobs again, under the same unique keys, so each of them records the revision of the job that created it.
 /// </summary>
+/// <remarks>A different job can still adopt an open event by using its unique key.</remarks>
 internal sealed class Revisions(ShardState state, StateChanges states, JobLifecycle lifecycle, Dependents dependents)
     : JobStorePart(state)
 {

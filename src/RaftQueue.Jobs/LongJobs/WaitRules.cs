@@ -89,7 +89,8 @@ internal sealed class WaitRules(ShardState state, NewJobKeys keys, KeyLines line
     /// </summary>
     /// <remarks>
     /// The search also passes through dead and cancelled jobs, which a retry makes wait again. It is depth-first and begins with
-    /// the oldest dependent, so the ancestors come before any number of jobs that were enqueued later.
+    /// the oldest dependent, so the ancestors come before any number of jobs that were enqueued later. It ignores the parent,
+    /// because an ancestor that waits for other jobs cannot cause a deadlock, and the outcome would depend on timing.
     /// </remarks>
     private HashSet<(uint Queue, long Group)> HeldGroups(QueueState queue, in JobRecord job)
     {

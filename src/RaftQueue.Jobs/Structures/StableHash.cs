@@ -7,6 +7,7 @@ namespace RaftQueue.Jobs.Structures;
 /// A hash that is identical across machines and versions: SipHash-1-3 (Aumasson and Bernstein, 2012, with one compression round
 /// and three finalization rounds). It is part of the state format.
 /// </summary>
+/// <remarks>The state hash uses the faster XXH3, but tables whose keys a client chooses need a keyed hash.</remarks>
 public static class StableHash
 {
     private const ulong Key0 = 0x7261667471756575;

@@ -12,6 +12,7 @@ namespace RaftQueue.Jobs;
 /// <remarks>
 /// The events come last, because a job that awaits a cancelled event runs again and would compensate. Only an event's own shard
 /// knows that the event exists, so every shard searches for the events of every job.
+/// A job deep in a large tree can still start while the operation runs. Its handler is then asked to stop.
 /// </remarks>
 internal sealed class TreeCancellations(ShardState state, JobLifecycle lifecycle, CurrentJobs current) : JobStorePart(state)
 {

@@ -8,6 +8,10 @@ namespace RaftQueue.Runtime;
 /// Keeps the leader's next entry open while the apply loop, which owns the waiting lease requests, decides whether a lease
 /// command should follow an enqueue or a worker's outcomes. That saves the worker one commit. Owned by the replica loop.
 /// </summary>
+/// <remarks>
+/// A wrong guess adds one small command to the log. Queues that compete for a named limit get no faster, and neither does an ack
+/// without a lease request.
+/// </remarks>
 internal sealed class SharedEntry(ShardReplica replica, NodeShared node)
 {
     /// <summary>If the apply loop is busy for longer, the lease command goes into a later entry.</summary>

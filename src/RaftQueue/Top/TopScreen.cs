@@ -8,6 +8,7 @@ using Spectre.Console.Rendering;
 
 namespace RaftQueue.Top;
 
+/// <summary>Fits the columns itself, because a narrow table of Spectre.Console splits job ids despite <c>NoWrap</c>.</summary>
 internal static class TopScreen
 {
     /// <summary>The number of lines used by titles, table headers and blank lines.</summary>

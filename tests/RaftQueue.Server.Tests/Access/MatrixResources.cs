@@ -8,7 +8,8 @@ namespace RaftQueue.Server.Tests.Access;
 /// <param name="producer">Enqueues all jobs, so that its token may read them.</param>
 internal sealed class MatrixResources(SecuredCluster cluster, ApiClient producer)
 {
-    public const string Schedule = """{"everyMs":86400000,"queue":"q-scheduled","job":{}}""";
+    public const string Schedule = """{"cron":"@yearly","queue":"q-scheduled","job":{}}""";
+    public const string Backfill = """{"from":"2020-01-01T00:00:00Z","to":"2020-02-01T00:00:00Z"}""";
     public const string Limit = """{"concurrency":1}""";
     public const string Move = """{"SourceArn":"arn:aws:sqs:r:1:$queue","DestinationArn":"arn:aws:sqs:r:1:$queue"}""";
 

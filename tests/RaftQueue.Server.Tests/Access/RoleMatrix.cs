@@ -87,6 +87,7 @@ internal static class RoleMatrix
         new("POST /v1/schedules/{name}/pause", Operate, null, "$schedule"),
         new("POST /v1/schedules/{name}/resume", Operate, null, "$schedule"),
         new("POST /v1/schedules/{name}/run", Operate, null, "$schedule"),
+        new("POST /v1/schedules/{name}/backfill", Operate, MatrixResources.Backfill, "$schedule"),
         new("GET /v1/limits", Read),
         new("GET /v1/limits/{name}", Read, null, "$limit"),
         new("PUT /v1/limits/{name}", Operate, MatrixResources.Limit, "$limit"),

@@ -72,7 +72,7 @@ public sealed class RetryWithStateTests
             node.Node.BeginAsync(
                 $"POST /v1/jobs/{id}/retry",
                 LongJobNode.Expand($"{{'resumeState':{state}}}"),
-                ifMatch: ifMatch ?? $"{node.Job(id)["version"]}"
+                headers: ("If-Match", ifMatch ?? $"{node.Job(id)["version"]}")
             )
         );
 }

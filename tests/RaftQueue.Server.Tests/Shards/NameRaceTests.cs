@@ -45,6 +45,22 @@ public sealed class NameRaceTests
             }
         );
 
+    [Theory]
+    [InlineData("If-None-Match", 201)]
+    [InlineData("If-Match", 200)]
+    public Task OfConcurrentConditionalWritesExactlyOneSucceeds(string header, int status) =>
+        RunTrials(
+            (node, random, name) =>
+            {
+                string value = status == 201 ? "*" : (string)node.Complete(PutAsync(node, name, 1)).Json["etag"]!;
+                Reply[] replies = Race(node, random, shard =>
+                    node.BeginAsync($"PUT /v1/schedules/{name}", $$"""{"cron":"@hourly","queue":"{{s_queues[shard]}}"}""", headers: (header, value))
+                );
+                Assert.Equal([status, 412, 412], replies.Select(reply => reply.Status).Order());
+                Assert.Equal([s_queues[Array.FindIndex(replies, reply => reply.Status == status)]], QueuesOf(node, name));
+            }
+        );
+
     [Fact]
     public Task ADeletionTakesEffectBeforeOrAfterAMove() =>
         RunTrials(

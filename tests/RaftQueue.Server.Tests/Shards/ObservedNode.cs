@@ -144,6 +144,7 @@ internal sealed partial class ObservedNode(int shards, ulong seed) : IDisposable
         JsonObject copy = node.DeepClone().AsObject();
         // Fences and versions are opaque counters. The API documents the other fields as limited to one shard.
         copy.Remove("version");
+        copy.Remove("etag");
         copy.Remove("dependents");
         copy["lease"]?.AsObject().Remove("fence");
         copy["lease"]?.AsObject().Remove("token");

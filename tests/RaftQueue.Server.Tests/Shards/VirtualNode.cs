@@ -79,7 +79,7 @@ internal sealed class VirtualNode : IDisposable
             .First(name => QueueName.ShardOf(Encoding.UTF8.GetBytes(name), shards).Value == shard);
 
     /// <summary>Starts a request such as <c>GET /v1/queues</c>, which progresses only while the node's loops are run.</summary>
-    public async Task<Reply> BeginAsync(string request, string? json = null, string token = AdminToken, string? ifMatch = null)
+    public async Task<Reply> BeginAsync(string request, string? json = null, string token = AdminToken, params (string Name, string Value)[] headers)
     {
         string[] parts = request.Split(' ', '?');
         using var response = new MemoryStream();
@@ -90,7 +90,8 @@ internal sealed class VirtualNode : IDisposable
         context.Request.QueryString = new QueryString(parts.Length > 2 ? $"?{parts[2]}" : null);
         context.Request.Host = new HostString("localhost");
         context.Request.Headers.Authorization = $"Bearer {token}";
-        context.Request.Headers.IfMatch = ifMatch;
+        foreach ((string name, string value) in headers)
+            context.Request.Headers[name] = value;
         byte[] body = Encoding.UTF8.GetBytes(json ?? "");
         context.Request.Body = new MemoryStream(body);
         context.Request.ContentLength = body.Length;

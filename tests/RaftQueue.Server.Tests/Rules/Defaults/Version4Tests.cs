@@ -21,6 +21,9 @@ public sealed class Version4Tests
     [InlineData("POST /v1/jobs/bulk", "{'filter':{'failedAfter':'2030-01-01T00:00:00Z'},'action':'retry'}", "failedAfter")]
     [InlineData("POST /v1/jobs/bulk", "{'filter':{'failedBefore':'2030-01-01T00:00:00Z'},'action':'retry'}", "failedBefore")]
     [InlineData("GET /v1/jobs/count?holdsGroup=true", null, "holdsGroup")]
+    [InlineData("PUT /v1/schedules/s", "{'queue':'q','cron':'@daily','startAt':'2030-01-01T00:00:00Z'}", "startAt")]
+    [InlineData("PUT /v1/schedules/s", "{'queue':'q','cron':'@daily','endAt':'2030-01-01T00:00:00Z'}", "endAt")]
+    [InlineData("PUT /v1/schedules/s", "{'queue':'q','everyMonths':1,'startAt':'2030-01-01T00:00:00Z'}", "everyMonths")]
     [InlineData("POST /v1/leases/ack", Ack, "unlessCancelled")]
     [InlineData("POST /v1/leases", $"{{'queues':['q'],'finish':{Ack}}}", "unlessCancelled")]
     public Task ANewInputNeedsTheUpgrade(string request, string? body, string name) =>
@@ -35,6 +38,21 @@ public sealed class Version4Tests
 
             Upgrade(node);
             node.Ok(request, body);
+        });
+
+    [Fact]
+    public Task AScheduleGetsItsTagAndItsBackfillWithTheUpgrade() =>
+        RunAsync(node =>
+        {
+            const string Period = "{'from':'2027-01-01T00:00:00Z','to':'2027-01-02T00:00:00Z'}";
+            Assert.Null(node.Put("'cron':'@daily'")["etag"]);
+            Assert.Single(node.Ok("GET /v1/schedules?prefix=s&queue=$a")["schedules"]!.AsArray());
+            Assert.Equal("upgrade_required", node.Send("POST /v1/schedules/s/backfill", Period).Code);
+            Assert.Equal("upgrade_required", node.SendWith("DELETE /v1/schedules/s", null, ("If-Match", "*")).Code);
+
+            Upgrade(node);
+            (string, string) condition = ("If-Match", (string)node.Schedule()["etag"]!);
+            Assert.Equal(201, node.SendWith("POST /v1/schedules/s/backfill", Period, condition).Status);
         });
 
     [Fact]

@@ -22,11 +22,12 @@ internal static class LeafPrefetching
         Span<PageNumber> leaves = stackalloc PageNumber[maxLeaves];
         int count = 0;
         TreeKey key = TreeKey.From(entry);
+        TreeHints hints = default;
         for (uint page = tree.Root(out int height); height > 1; height--)
         {
             using PageHandle handle = tree.Pages.Pin(new PageNumber(page), PageIntent.Read);
             TreeNode node = new(handle);
-            int index = node.CountThrough(key) - 1;
+            int index = node.CountThrough(key, ref hints) - 1;
             page = node.Child(index);
             if (height == 2)
                 count = CopyIfCold(tree.Pages, node, index, leaves);

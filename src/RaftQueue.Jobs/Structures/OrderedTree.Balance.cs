@@ -80,7 +80,7 @@ public sealed partial class OrderedTree
         TreeKey bound = right.Key(0);
         parent.SetKey(leftIndex + 1, bound);
         TreeNode target = key.IsLessThan(bound) ? left : right;
-        target.Insert(target.CountBelow(key), key, child);
+        target.Insert(target.CountBelow(key, ref _hints), key, child);
     }
 
     /// <summary>

@@ -29,6 +29,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     private const int MaxHeight = 12;
 
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
+    private TreeHints _hints;
 
     private struct Step
     {
@@ -57,7 +58,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         using (PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Write))
         {
             TreeNode leaf = new(handle);
-            index = leaf.CountBelow(key);
+            index = leaf.CountBelow(key, ref _hints);
             if (index < leaf.Count && leaf.Key(index).IsSameAs(key))
                 return false;
             full = leaf.IsFull;
@@ -104,7 +105,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         using (PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Write))
         {
             TreeNode leaf = new(handle);
-            int index = leaf.CountBelow(first);
+            int index = leaf.CountBelow(first, ref _hints);
             if (index < leaf.Count)
             {
                 end = leaf.Key(index);
@@ -159,7 +160,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         using (PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read))
         {
             TreeNode leaf = new(handle);
-            index = leaf.CountBelow(first);
+            index = leaf.CountBelow(first, ref _hints);
             int maxCount = Math.Min(entries.Length, leaf.Count - index);
             while (count < maxCount && leaf.Key(index + count).IsSameAs(TreeKey.From(entries[count])))
                 count++;
@@ -188,7 +189,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         using (PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read))
         {
             TreeNode leaf = new(handle);
-            index = leaf.CountBelow(first);
+            index = leaf.CountBelow(first, ref _hints);
             for (; count < into.Length && index + count < leaf.Count && leaf.Key(index + count).IsLessThan(bound); count++)
                 into[count] = leaf.Key(index + count).ToEntry();
         }
@@ -214,7 +215,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         using (PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read))
         {
             TreeNode leaf = new(handle);
-            int index = leaf.CountThrough(key);
+            int index = leaf.CountThrough(key, ref _hints);
             if (index < leaf.Count)
             {
                 entry = leaf.Key(index).ToEntry();
@@ -238,7 +239,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         {
             using PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read);
             TreeNode leaf = new(handle);
-            for (int i = leaf.CountThrough(key); i < leaf.Count && copied < into.Length; i++)
+            for (int i = leaf.CountThrough(key, ref _hints); i < leaf.Count && copied < into.Length; i++)
                 into[copied++] = leaf.Key(i).ToEntry();
             page = leaf.Next;
         }
@@ -262,7 +263,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         using (PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read))
         {
             TreeNode node = new(handle);
-            int last = node.CountThrough(key) - 1;
+            int last = node.CountThrough(key, ref _hints) - 1;
             if (level == 0)
             {
                 entry = last < 0 ? default : node.Key(last).ToEntry();
@@ -334,7 +335,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         {
             using PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read);
             TreeNode leaf = new(handle);
-            int here = leaf.CountThrough(above);
+            int here = leaf.CountThrough(above, ref _hints);
             counted += here;
             page = here < leaf.Count ? 0 : leaf.Next;
         }
@@ -356,8 +357,11 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         {
             using PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read);
             TreeNode leaf = new(handle);
-            int below = leaf.CountBelow(bound);
-            counted += below - leaf.CountBelow(first);
+            int start = leaf.CountBelow(first, ref _hints);
+            if (max - counted <= leaf.Count - start && leaf.Key(start + max - counted - 1).IsLessThan(bound))
+                return max;
+            int below = leaf.CountBelow(bound, ref _hints);
+            counted += below - start;
             page = below < leaf.Count ? 0 : leaf.Next;
         }
 
@@ -391,7 +395,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         {
             using PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read);
             TreeNode node = new(handle);
-            page = node.Child(node.CountThrough(key) - 1);
+            page = node.Child(node.CountThrough(key, ref _hints) - 1);
         }
 
         return page;
@@ -409,7 +413,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         {
             using PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read);
             TreeNode node = new(handle);
-            int index = node.CountThrough(key) - 1;
+            int index = node.CountThrough(key, ref _hints) - 1;
             if (index + 1 < node.Count)
                 end = node.Key(index + 1);
             page = node.Child(index);
@@ -430,7 +434,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         {
             using PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read);
             TreeNode node = new(handle);
-            int index = node.CountThrough(key) - 1;
+            int index = node.CountThrough(key, ref _hints) - 1;
             path[i] = new Step { Page = page, Index = index };
             page = node.Child(index);
         }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace RaftQueue.Jobs.Structures;
 
@@ -48,6 +49,7 @@ public static class StableHash
         return a ^ b ^ c ^ d;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void Round(ref ulong a, ref ulong b, ref ulong c, ref ulong d)
     {
         a += b;

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 
@@ -88,15 +89,28 @@ internal readonly ref struct TreeNode
     /// Returns the number of keys less than <paramref name="key"/>. In an inner node, the first entry is treated as less than any
     /// key.
     /// </summary>
-    public int CountBelow(in TreeKey key)
+    /// <param name="hints">The results of the tree's last searches, which are tried first and updated.</param>
+    public int CountBelow(in TreeKey key, ref TreeHints hints)
     {
         ref byte first = ref Entries(out int count);
         int low = IsLeaf ? 0 : 1;
+        ref byte hint = ref hints[Level % TreeHints.Levels];
+        if (
+            hint >= low
+            && hint <= count
+            && (hint == count || !IsBelow(ref Unsafe.Add(ref first, hint * _stride), key))
+            && (hint == low || IsBelow(ref Unsafe.Add(ref first, (hint - 1) * _stride), key))
+        )
+            return hint;
         int left = count - low;
         while (left > 0)
         {
             int half = left >> 1;
-            if (IsBelow(ref Unsafe.Add(ref first, (low + half) * _stride), key))
+            ref byte middle = ref Unsafe.Add(ref first, (low + half) * _stride);
+            // A search for a hash waits mostly for memory, so both candidates for the next comparison are requested now.
+            Prefetch(ref Unsafe.Subtract(ref middle, ((half + 1) >> 1) * _stride));
+            Prefetch(ref Unsafe.Add(ref middle, ((left - half + 1) >> 1) * _stride));
+            if (IsBelow(ref middle, key))
             {
                 low += half + 1;
                 left -= half + 1;
@@ -107,6 +121,7 @@ internal readonly ref struct TreeNode
             }
         }
 
+        hint = (byte)low;
         return low;
     }
 
@@ -114,9 +129,9 @@ internal readonly ref struct TreeNode
     /// Returns the number of keys less than or equal to <paramref name="key"/>. In an inner node, the first entry is counted
     /// regardless of its key.
     /// </summary>
-    public int CountThrough(in TreeKey key)
+    public int CountThrough(in TreeKey key, ref TreeHints hints)
     {
-        int below = CountBelow(key);
+        int below = CountBelow(key, ref hints);
         return below < Count && Key(below).IsSameAs(key) ? below + 1 : below;
     }
 
@@ -211,6 +226,13 @@ internal readonly ref struct TreeNode
             return middle < key.Middle;
         uint low = Unsafe.Add(ref entry, 16) | ((uint)Unsafe.Add(ref entry, 17) << 8) | ((uint)Unsafe.Add(ref entry, 18) << 16);
         return low < key.Low;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static unsafe void Prefetch(ref byte at)
+    {
+        if (Sse.IsSupported)
+            Sse.Prefetch0(Unsafe.AsPointer(ref at));
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

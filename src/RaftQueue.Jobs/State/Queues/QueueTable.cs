@@ -22,7 +22,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     /// The managed memory that a queue uses for objects and index entries, excluding its page and name. A test measures this
     /// value.
     /// </summary>
-    internal const int BytesPerQueue = 1_144;
+    internal const int BytesPerQueue = 1_184;
 
     private const uint WaitsWhenFullBit = 1u << 31;
     private const int LengthField = sizeof(uint);

@@ -5,6 +5,7 @@ import { JobCancelledError, JobDeadError, RequestError, RequestFailedError, Wait
 import { watchEvents } from "./http/events.js";
 import { internals } from "./internals.js";
 import { Pipeline } from "./middleware.js";
+import { decodeSchedule, encodeChangedSchedule, encodeSchedule, schedulePath, scheduleWrite } from "./schedules.js";
 import { requireAtLeast } from "./settings.js";
 import { Transport, type ApiRequest } from "./transport.js";
 import type {
@@ -32,12 +33,21 @@ import type { AnyJobs, Completion, Dependency, EnqueuedJob, Job, JobLogs, NewJob
 import type { Recipient, SentMessage } from "./types/messages.js";
 import type { Middleware } from "./types/middleware.js";
 import type { Limit, LimitSettings, Queue, QueueChanges, QueueSettings } from "./types/queues.js";
-import type { NewSchedule, Schedule } from "./types/schedules.js";
+import type {
+  Backfill,
+  BackfillOptions,
+  ListSchedulesOptions,
+  NewSchedule,
+  PutScheduleOptions,
+  Schedule,
+  ScheduleChanges,
+  ScheduleWriteOptions,
+} from "./types/schedules.js";
 import type { WorkerOptions } from "./types/worker-options.js";
 import type { StuckJob } from "./types/worker.js";
 import { Validator } from "./validator.js";
 import { copyValue } from "./values.js";
-import { decodePayload, encodeJob, encodeNextRun, encodeQuery, encodeSettings, requireFinite, segment } from "./wire.js";
+import { decodePayload, encodeNextRun, encodeQuery, encodeSettings, requireFinite, segment } from "./wire.js";
 import { stuckJobsOf } from "./worker/stuck.js";
 import { Worker } from "./worker/worker.js";
 
@@ -237,9 +247,21 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   }
 
   /** Creates or replaces a recurring schedule. If its timing is unchanged, so are its next runs. */
-  async putSchedule(name: string, schedule: NewSchedule<Jobs>, { signal }: CallOptions = {}): Promise<Schedule> {
-    const body = JSON.stringify({ ...schedule, job: schedule.job && encodeJob(await this.#validator.check(schedule.job)) });
-    return decodeSchedule(await this.#transport.send({ method: "PUT", path: schedulePath(name), body, signal }));
+  async putSchedule(name: string, schedule: NewSchedule<Jobs>, options: PutScheduleOptions = {}): Promise<Schedule> {
+    const body = encodeSchedule({ ...schedule, job: schedule.job && (await this.#validator.check(schedule.job)) });
+    return decodeSchedule(await this.#transport.send(scheduleWrite("PUT", schedulePath(name), options, body)));
+  }
+
+  /**
+   * Changes some settings of a schedule that was read, and keeps its other settings and its job. Needs cluster version 5.
+   *
+   * @throws `RequestFailedError` with the code `version_mismatch` if the schedule has been changed or deleted since it was read,
+   * or `forbidden` if its payload was hidden from the token.
+   */
+  async updateSchedule(schedule: Schedule, changes: ScheduleChanges, options: WriteOptions = {}): Promise<Schedule> {
+    const body = encodeChangedSchedule(schedule, changes);
+    const request = scheduleWrite("PUT", schedulePath(schedule.name), { ifMatch: schedule.etag, ...options }, body);
+    return decodeSchedule(await this.#transport.send(request));
   }
 
   /** Returns a schedule, or `undefined` if it does not exist. */
@@ -248,28 +270,42 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
     return schedule && decodeSchedule(schedule);
   }
 
-  /** Lists all schedules, ordered by name. */
-  async *listSchedules({ signal }: CallOptions = {}): AsyncGenerator<Schedule, void> {
-    for await (const schedule of this.#list<Schedule>("v1/schedules", "schedules", signal)) yield decodeSchedule(schedule);
+  /** Lists the schedules that match the options, ordered by name, and fetches them in pages. */
+  async *listSchedules({ prefix, queue, signal }: ListSchedulesOptions = {}): AsyncGenerator<Schedule, void> {
+    const schedules = this.#list<Schedule>("v1/schedules", "schedules", signal, { prefix, queue });
+    for await (const schedule of schedules) yield decodeSchedule(schedule);
   }
 
-  /** Deletes a schedule if it exists, but not the jobs that it has created. */
-  async deleteSchedule(name: string, { signal }: CallOptions = {}): Promise<void> {
-    await this.#find({ method: "DELETE", path: schedulePath(name), signal });
+  /**
+   * Deletes a schedule if it exists, but not the jobs that it has created. With `ifMatch`, a missing schedule fails the call with
+   * the code `schedule_not_found`.
+   */
+  async deleteSchedule(name: string, options: ScheduleWriteOptions = {}): Promise<void> {
+    const request = scheduleWrite("DELETE", schedulePath(name), options);
+    await (request.condition ? this.#transport.send(request) : this.#find(request));
   }
 
   /** Pauses a schedule. The runs that are due before it is resumed are skipped. */
-  async pauseSchedule(name: string, options: WriteOptions = {}): Promise<Schedule> {
-    return decodeSchedule(await this.#post(`${schedulePath(name)}/pause`, options));
+  async pauseSchedule(name: string, options: ScheduleWriteOptions = {}): Promise<Schedule> {
+    return decodeSchedule(await this.#postToSchedule(name, "pause", options));
   }
 
-  async resumeSchedule(name: string, options: WriteOptions = {}): Promise<Schedule> {
-    return decodeSchedule(await this.#post(`${schedulePath(name)}/resume`, options));
+  async resumeSchedule(name: string, options: ScheduleWriteOptions = {}): Promise<Schedule> {
+    return decodeSchedule(await this.#postToSchedule(name, "resume", options));
   }
 
   /** Enqueues a schedule's job now, even if the schedule is paused. */
-  async runSchedule(name: string, options: WriteOptions = {}): Promise<EnqueuedJob> {
-    return toEnqueuedJob(await this.#post(`${schedulePath(name)}/run`, options));
+  async runSchedule(name: string, options: ScheduleWriteOptions = {}): Promise<EnqueuedJob> {
+    return toEnqueuedJob(await this.#postToSchedule(name, "run", options));
+  }
+
+  /**
+   * Enqueues a job for each of a schedule's times in a past period, including those that have already run. It enqueues all of
+   * them or none, and at most 1,000. It ignores `overlap` and a pause, and needs cluster version 5.
+   */
+  async backfillSchedule(name: string, { from, to, dryRun, ...options }: BackfillOptions): Promise<Backfill> {
+    requireFinite({ from, to });
+    return this.#postToSchedule(name, "backfill", options, JSON.stringify({ from, to, dryRun }));
   }
 
   /** Returns a queue with its settings and counts, or `undefined` if it does not exist. */
@@ -428,6 +464,10 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
     return this.#transport.send({ method: "POST", path, body, idempotencyKey, signal });
   }
 
+  #postToSchedule<T>(name: string, action: string, options: ScheduleWriteOptions, body = "{}"): Promise<T> {
+    return this.#transport.send(scheduleWrite("POST", `${schedulePath(name)}/${action}`, options, body));
+  }
+
   async #find<T>(request: ApiRequest, codes = NOT_FOUND_CODES): Promise<T | undefined> {
     try {
       return await this.#transport.send<T>(request);
@@ -455,16 +495,10 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
 const jobPath = (id: string) => `v1/jobs/${segment(id)}`;
 const limitPath = (name: string) => `v1/limits/${segment(name)}`;
 const queuePath = (name: string) => `v1/queues/${segment(name)}`;
-const schedulePath = (name: string) => `v1/schedules/${segment(name)}`;
 
 /** A job that went to a dead letter queue is `cancelled` in its own queue, but keeps the reason for its death. */
 function hasDied(job: Job): boolean {
   return job.state === "dead" || (job.state === "cancelled" && DEATH_REASONS.includes(job.reason ?? ""));
-}
-
-function decodeSchedule(schedule: Schedule): Schedule {
-  decodePayload(schedule.job);
-  return schedule;
 }
 
 function bulkConditions(filter: object, scope: { queue?: string } = {}): object {

@@ -19,6 +19,8 @@ export interface ApiRequest {
   path: string;
   body?: string;
   idempotencyKey?: string;
+  /** The header that makes a write conditional. */
+  condition?: Record<string, string>;
   traceparent?: string;
   /** Whether the request has the jobs of several callers. */
   isShared?: boolean;
@@ -199,7 +201,7 @@ export class Transport {
 
   async #attempt(request: ApiRequest, server: string, timeoutMs: number, watch?: NodeWatch): Promise<Outcome> {
     const { method, path, body, isShared, signal, exchange = this.#exchange } = request;
-    const headers = this.#commonHeaders();
+    const headers = Object.assign(this.#commonHeaders(), request.condition);
     if (body !== undefined) headers["Content-Type"] = "application/json";
     if (request.idempotencyKey !== undefined) headers["Idempotency-Key"] = request.idempotencyKey;
     if (request.traceparent !== undefined) headers["traceparent"] = request.traceparent;

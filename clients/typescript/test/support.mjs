@@ -115,7 +115,7 @@ export async function startProxy(t, intercept = () => {}) {
       const { method, url: path } = incoming;
       const body = (await buffer(incoming)).toString() || undefined;
       const request = { method, path, body, key: incoming.headers["idempotency-key"], closed: closed.signal };
-      const headers = Object.entries(incoming.headers).filter(([name]) => /^(auth|content-type|idempotency)/.test(name));
+      const headers = Object.entries(incoming.headers).filter(([name]) => /^(auth|content-type|idempotency|if-)/.test(name));
       const forward = async () => {
         const response = await fetch(server + path, { method, headers, body, signal: closed.signal });
         return { status: response.status, text: await response.text() };

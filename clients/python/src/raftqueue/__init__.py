@@ -21,10 +21,11 @@ from ._management.bulk import JobCount, Operation
 from ._management.events import JobEvent
 from ._management.messages import Message, SentMessage
 from ._management.models import Limit, Queue, Rate
+from ._management.schedules import ScheduleChanges
 from ._management.settings import JobDefaults, QueueSettings
 from ._middleware.middleware import Middleware
 from ._middleware.outgoing_job import OutgoingJob
-from ._models import Dependency, EnqueuedJob, Job, JobLog, LogLine, Schedule
+from ._models import Backfill, BackfillJob, Dependency, EnqueuedJob, Job, JobLog, LogLine, Schedule
 from ._options import Backoff, Duration, JobOptions, NewJob, Unique
 from ._outcomes import Reschedule, RetryError, Snooze
 from ._resuming.cursor import Cursor
@@ -39,6 +40,8 @@ from ._worker import Worker
 __all__ = [
     "AccessDeniedError",
     "AsyncClient",
+    "Backfill",
+    "BackfillJob",
     "Backoff",
     "Client",
     "ConfiguredSteps",
@@ -78,6 +81,7 @@ __all__ = [
     "RetryError",
     "RunningJob",
     "Schedule",
+    "ScheduleChanges",
     "SentMessage",
     "Snooze",
     "StepError",

@@ -5,7 +5,7 @@ import json
 import math
 import os
 import time
-from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Sequence
+from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
 from typing import Any, Literal, TypeVar, Unpack, overload
 from urllib.parse import quote
 
@@ -13,9 +13,10 @@ from ._batcher import Batcher
 from ._errors import AccessDeniedError, JobCancelledError, JobDeadError, RequestFailedError, ResultTimeoutError
 from ._management.client import Management
 from ._management.events import AsyncEventTransport, EventTransport, JobEvent
+from ._management.schedules import Schedules
 from ._middleware.enqueuing import sending
 from ._middleware.middleware import Middleware, checked
-from ._models import EnqueuedJob, Job, JobLog, Json, Schedule, job_fields, parse_enqueued, parse_log, parse_schedule
+from ._models import EnqueuedJob, Job, JobLog, Json, job_fields, parse_enqueued, parse_log
 from ._options import Duration, JobOptions, NewJob, encode, encode_list, milliseconds, replacement_json, seconds, without_none
 from ._tasks.enqueued_task import EnqueuedTask
 from ._tasks.task_call import TaskCall, resolve, typed
@@ -55,7 +56,7 @@ class Session:
         return list((await self.enqueue(path, encode_list("jobs", jobs), None, wait_seconds))["jobs"])
 
 
-class AsyncClient(Management):
+class AsyncClient(Management, Schedules):
     """A client for asyncio. Share one instance, so that concurrent enqueues are batched.
 
     Every method raises `RequestFailedError` if nothing was applied, and `OutcomeUnknownError` if something may have been.
@@ -257,60 +258,6 @@ class AsyncClient(Management):
         transport = self._event_transport(self._cluster, timeout_seconds=self._timeout_seconds, retry_seconds=self._retry_seconds)
         return transport.events(queue, after)
 
-    async def put_schedule(
-        self,
-        name: str,
-        queue: str | TaskCall[Any],
-        payload: Any = None,
-        *,
-        cron: str | None = None,
-        every: Duration | None = None,
-        time_zone: str | None = None,
-        day_match: Literal["either", "both"] | None = None,
-        missed: Literal["one", "skip", "all"] | None = None,
-        overlap: Literal["allow", "skip"] | None = None,
-        **options: Unpack[JobOptions],
-    ) -> Schedule:
-        """Creates or replaces a schedule that enqueues a job with this payload and these options.
-
-        Args:
-            queue: The jobs' queue. The result of `Task.bind` replaces the queue and the payload.
-            cron: A cron expression. Either `cron` or `every` is required.
-            every: A fixed interval of at least a second.
-            time_zone: The time zone of `cron`, such as `Europe/Berlin`. The default is UTC.
-            day_match: Whether a day must match `either` (the default) or `both` of the day of month and the day of week.
-            missed: Which of the runs that are more than a minute late are enqueued. The default is `one`.
-            overlap: `skip` omits a run while an earlier job of the schedule is unfinished.
-        """
-        queue, job = resolve(queue, payload, options)
-        timing: Json = {"cron": cron, "everyMs": milliseconds(every), "timeZone": time_zone, "dayMatch": day_match}
-        spec: Json = {**timing, "missed": missed, "overlap": overlap, "queue": queue, "job": job}
-        return parse_schedule(await self._request("PUT", path_of("schedules", name), encode(without_none(spec))))
-
-    async def get_schedule(self, name: str) -> Schedule:
-        """Returns a schedule. Raises `NotFoundError` if it does not exist."""
-        return parse_schedule(await self._request("GET", path_of("schedules", name)))
-
-    def list_schedules(self) -> AsyncIterator[Schedule]:
-        """Iterates over all schedules, in the order of their names."""
-        return self._list("schedules", parse_schedule)
-
-    async def pause_schedule(self, name: str) -> Schedule:
-        """Stops a schedule from enqueuing jobs until it is resumed."""
-        return parse_schedule(await self._request("POST", path_of("schedules", name) + "/pause"))
-
-    async def resume_schedule(self, name: str) -> Schedule:
-        """Resumes a paused schedule."""
-        return parse_schedule(await self._request("POST", path_of("schedules", name) + "/resume"))
-
-    async def run_schedule(self, name: str) -> EnqueuedJob:
-        """Enqueues a schedule's job now, in addition to its regular runs."""
-        return parse_enqueued(await self._request("POST", path_of("schedules", name) + "/run"))
-
-    async def delete_schedule(self, name: str) -> None:
-        """Deletes a schedule if it exists. The jobs that it has enqueued remain."""
-        await self._delete(path_of("schedules", name), "schedule_not_found")
-
     async def _send_job(
         self, queue: str, job: Json, key: str | None, wait_if_full: Duration | None, trace_parent: str | None = None
     ) -> EnqueuedJob:
@@ -332,9 +279,19 @@ class AsyncClient(Management):
         reply = await self._session().enqueue(path_of("queues", queue), body, key, wait_seconds, trace_parent)
         return [parse_enqueued(job) for job in reply["jobs"]]
 
-    async def _request(self, method: str, path: str, body: bytes | None = None) -> Json:
-        key = new_key() if method in ("POST", "PATCH") else None
-        return await self._session().transport.request(method, path, body, key=key)
+    async def _request(
+        self,
+        method: str,
+        path: str,
+        body: bytes | None = None,
+        *,
+        key: str | None = None,
+        condition: Mapping[str, str] | None = None,
+    ) -> Json:
+        # Without a key, the retry of a conditional write would fail because of its own first attempt.
+        if key is None and (condition or method in ("POST", "PATCH")):
+            key = new_key()
+        return await self._session().transport.request(method, path, body, key=key, condition=condition)
 
     async def _pause(self, seconds: float) -> None:
         await self._session().transport.pause(seconds)

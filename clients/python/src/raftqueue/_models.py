@@ -114,7 +114,14 @@ class JobLog:
 
 @dataclass(frozen=True, kw_only=True)
 class Schedule:
-    """A recurring schedule. `raw` is the schedule as the HTTP API returned it, including its `job` and `lastError`."""
+    """A recurring schedule.
+
+    Attributes:
+        next_runs: The next times, of which there are up to five.
+        ended: Whether the schedule has had its last run before `end_at`.
+        etag: Changes with the schedule's definition, but not with a run or a pause. It is empty before cluster version 5.
+        raw: The schedule as the HTTP API returned it, including its `job` and `lastError`.
+    """
 
     name: str
     queue: str
@@ -126,7 +133,28 @@ class Schedule:
     overlap: str
     paused: bool
     next_runs: list[datetime]
+    every_months: int | None = None
+    start_at: datetime | None = None
+    end_at: datetime | None = None
+    ended: bool = False
+    etag: str = ""  # Not None, which as `if_match` would make a write unconditional.
     raw: Json = field(repr=False)
+
+
+@dataclass(frozen=True)
+class BackfillJob:
+    """A job of a backfill. In a dry run, `id` is None."""
+
+    scheduled_for: datetime
+    id: str | None
+
+
+@dataclass(frozen=True)
+class Backfill:
+    """The result of a backfill: its jobs, oldest first, and the `etag` of the schedule from which they came."""
+
+    jobs: list[BackfillJob]
+    etag: str
 
 
 def parse_enqueued(data: Json) -> EnqueuedJob:
@@ -198,5 +226,15 @@ def parse_schedule(data: Json) -> Schedule:
         overlap=data["overlap"],
         paused=data["paused"],
         next_runs=[datetime.fromisoformat(time) for time in data["nextRuns"]],
+        every_months=data.get("everyMonths"),
+        start_at=datetime.fromisoformat(data["startAt"]) if "startAt" in data else None,
+        end_at=datetime.fromisoformat(data["endAt"]) if "endAt" in data else None,
+        ended=data.get("ended", False),
+        etag=data.get("etag", ""),
         raw=data,
     )
+
+
+def parse_backfill(data: Json) -> Backfill:
+    jobs = [BackfillJob(datetime.fromisoformat(job["scheduledFor"]), job.get("id")) for job in data["jobs"]]
+    return Backfill(jobs, data["etag"])

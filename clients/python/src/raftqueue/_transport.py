@@ -8,7 +8,7 @@ import re
 import ssl
 import time
 import uuid
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 from pathlib import Path
@@ -125,6 +125,7 @@ class Transport:
         body: bytes | None = None,
         *,
         key: str | None = None,
+        condition: Mapping[str, str] | None = None,
         wait_seconds: float = 0,
         timeout: GrowingTimeout | None = None,
         trace_parent: str | None = None,
@@ -137,7 +138,7 @@ class Transport:
         attempt of a new poll never has a grown timeout, so that a repetition can recover a lost grant before the lease expires.
         """
         cluster = Cluster.replacement or self._cluster
-        headers = dict(cluster.headers)
+        headers = {**cluster.headers, **(condition or {})}
         if body is not None:
             headers["Content-Type"] = "application/json"
         if key is not None:

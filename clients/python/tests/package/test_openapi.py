@@ -5,6 +5,7 @@ test_client.py checks the fields of a new job.
 
 import json
 import unittest
+from datetime import UTC, datetime
 from pathlib import Path
 from unittest.mock import patch
 
@@ -112,12 +113,15 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
         self.assertEqual({"queue"}, fields_of("FollowUp") - fields_of("JobSpec"))
 
     async def test_every_field_of_a_schedule_is_sent(self):
-        with patch.object(AsyncClient, "_request", return_value=Response(schema_at("Schedule"))) as request:
-            await AsyncClient("http://127.0.0.1").put_schedule(
-                "name", "queue", cron="@daily", every=1, time_zone="UTC", day_match="both", missed="all", overlap="skip"
-            )
-        _method, _path, body = request.call_args.args
-        self.assertEqual(fields_of("ScheduleSpec"), set(json.loads(body)))
+        client, now = AsyncClient("http://127.0.0.1"), datetime.now(UTC)
+        timing = {"cron": "@daily", "every": 1, "every_months": 1, "time_zone": "UTC", "start_at": now, "end_at": now}
+        with patch.object(
+            AsyncClient, "_request", return_value={**Response(schema_at("Schedule")), "payloadHidden": False}
+        ) as request:
+            schedule = await client.put_schedule("name", "queue", **timing, day_match="both", missed="all", overlap="skip")
+            schedule.raw["job"] = {}
+            await client.update_schedule(schedule)
+        self.assertEqual([fields_of("ScheduleSpec")] * 2, [set(json.loads(call.args[2])) for call in request.call_args_list])
 
     def test_the_messages_of_the_worker_have_no_new_fields(self):
         """The worker handles these messages as plain dictionaries, so all their fields are listed."""

@@ -1,6 +1,6 @@
 """Checked by mypy, and never run. Strict mode reports an unused `type: ignore`, so each marked line must be a type error."""
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 import raftqueue
 
@@ -10,6 +10,12 @@ async def use(client: raftqueue.Client, async_client: raftqueue.AsyncClient) -> 
     client.enqueue("mail", dealy=1)  # type: ignore[call-overload]
     await async_client.enqueue("mail", run_at="tomorrow")  # type: ignore[call-overload]
     return client.enqueue("mail", {"to": "ada"}, delay=timedelta(minutes=1), unique="ada").id
+
+
+def end_schedule(client: raftqueue.Client, end: datetime) -> None:
+    schedule = client.update_schedule(client.get_schedule("billing"), end_at=end)
+    client.update_schedule(schedule, end_at="tomorrow")  # type: ignore[arg-type]
+    client.pause_schedule("billing", if_match=schedule.etag)
 
 
 async def resume(job: raftqueue.RunningJob) -> int:

@@ -21,6 +21,10 @@ await client.enqueueMany("q", [{ type: "count" }]);
 await client.enqueue("q", { type: "cleanup", delay: 1 });
 // @ts-expect-error: a schedule has either a cron expression or an interval
 await client.putSchedule("s", { cron: "@daily", everyMs: 1000, queue: "q", job: { type: "cleanup" } });
+// @ts-expect-error: a monthly schedule needs a start
+await client.putSchedule("s", { everyMonths: 1, queue: "q", job: { type: "cleanup" } });
+// @ts-expect-error: an update keeps the job
+await client.updateSchedule((await client.getSchedule("s"))!, { endAt: null, job: { type: "cleanup" } });
 // @ts-expect-error: the type is not declared
 await client.work({ queues: ["q"], handlers: { other() {} } });
 

@@ -1,13 +1,11 @@
 """The methods of `AsyncClient` that list jobs and manage queues and limits."""
 
-import abc
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Sequence
 from datetime import datetime
-from typing import Literal, TypeVar, Unpack
+from typing import Literal, Unpack
 from urllib.parse import urlencode
 
-from .._errors import RaftQueueError
-from .._models import Job, Json, job_fields
+from .._models import Job, job_fields
 from .._options import encode, timestamp, without_none
 from .._transport import backoff_seconds, path_of
 from .bulk import (
@@ -25,12 +23,11 @@ from .bulk import (
 )
 from .messages import SentMessage, dump_payload
 from .models import Limit, Queue, Rate, parse_limit, parse_queue
+from .requests import Requests
 from .settings import QueueSettings, rate_json, settings_patch, without_nulls
 
-_T = TypeVar("_T")
 
-
-class Management(abc.ABC):
+class Management(Requests):
     def list_jobs(
         self,
         queue: str | None = None,
@@ -272,25 +269,3 @@ class Management(abc.ABC):
             raise TypeError("A message's payload cannot be bytes. Pass json.loads(payload), or decode it to text.")
         data = await self._request("POST", path + "/messages", encode(without_none({"payload": dump_payload(payload), **fields})))
         return SentMessage(data["job"], data["index"], data.get("duplicate", False))
-
-    async def _delete(self, path: str, missing_code: str) -> None:
-        try:
-            await self._request("DELETE", path)
-        except RaftQueueError as error:  # A repeated request also finds nothing, if the response to the first one was lost.
-            if error.code != missing_code:
-                raise
-
-    async def _list(self, collection: str, parse: Callable[[Json], _T], **query: object) -> AsyncIterator[_T]:
-        while True:
-            page = await self._request("GET", f"/v1/{collection}?{urlencode(query, doseq=True)}")
-            for item in page[collection]:
-                yield parse(item)
-            if "next" not in page:
-                return
-            query["cursor"] = page["next"]
-
-    @abc.abstractmethod
-    async def _request(self, method: str, path: str, body: bytes | None = None) -> Json: ...
-
-    @abc.abstractmethod
-    async def _pause(self, seconds: float) -> None: ...

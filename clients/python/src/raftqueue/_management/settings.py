@@ -7,7 +7,7 @@ from .._models import Json
 from .._options import JOB_FIELDS, Backoff, Duration, backoff_json, milliseconds, strings
 from .models import Rate
 
-_Fields = dict[str, tuple[str, Callable[[Any], object] | None]]
+Fields = dict[str, tuple[str, Callable[[Any], object] | None]]
 
 
 class JobDefaults(TypedDict, total=False):
@@ -58,7 +58,7 @@ class QueueSettings(TypedDict, total=False):
 
 def settings_patch(settings: Mapping[str, object]) -> Json:
     """Returns a JSON Merge Patch. A `Rate` or `Backoff` names all of its fields, so that it replaces the previous one."""
-    return _convert(settings, _SETTINGS, "queue setting")
+    return convert_fields(settings, _SETTINGS, "queue setting")
 
 
 def without_nulls(fields: Json) -> Json:
@@ -69,7 +69,7 @@ def rate_json(rate: Rate) -> Json:
     return {"permits": rate.permits, "perMs": milliseconds(rate.per), "burst": rate.burst}
 
 
-def _convert(values: Mapping[str, object], fields: _Fields, kind: str) -> Json:
+def convert_fields(values: Mapping[str, object], fields: Fields, kind: str) -> Json:
     converted = {}
     for key, value in values.items():
         if key not in fields:
@@ -79,14 +79,14 @@ def _convert(values: Mapping[str, object], fields: _Fields, kind: str) -> Json:
     return converted
 
 
-_DEFAULTS: _Fields = {
+_DEFAULTS: Fields = {
     **{name: field for name, field in JOB_FIELDS.items() if name in JobDefaults.__annotations__},
     "retry": ("retry", backoff_json),
     "lease": ("leaseMs", milliseconds),
 }
 
-_SETTINGS: _Fields = {
-    "defaults": ("defaults", lambda defaults: _convert(defaults, _DEFAULTS, "job default")),
+_SETTINGS: Fields = {
+    "defaults": ("defaults", lambda defaults: convert_fields(defaults, _DEFAULTS, "job default")),
     "concurrency": ("concurrency", None),
     "group_concurrency": ("groupConcurrency", None),
     "rate": ("rate", rate_json),

@@ -1,6 +1,5 @@
 """The asyncio client. The synchronous client runs the same code without an event loop, so only sessions may use one."""
 
-import asyncio
 import json
 import math
 import os
@@ -9,51 +8,23 @@ from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
 from typing import Any, Literal, TypeVar, Unpack, overload
 from urllib.parse import quote
 
-from ._batcher import Batcher
 from ._errors import AccessDeniedError, JobCancelledError, JobDeadError, RequestFailedError, ResultTimeoutError
 from ._management.client import Management
-from ._management.events import AsyncEventTransport, EventTransport, JobEvent
+from ._management.events import JobEvent
 from ._management.schedules import Schedules
 from ._middleware.enqueuing import sending
 from ._middleware.middleware import Middleware, checked
 from ._models import EnqueuedJob, Job, JobLog, Json, job_fields, parse_enqueued, parse_log
-from ._options import Duration, JobOptions, NewJob, encode, encode_list, milliseconds, replacement_json, seconds, without_none
+from ._options import Duration, JobOptions, NewJob, encode, encode_list, replacement_json, seconds, without_none
+from ._sessions import Session, Sessions
 from ._tasks.enqueued_task import EnqueuedTask
 from ._tasks.task_call import TaskCall, resolve, typed
 from ._transport import Cluster, Transport, new_key, path_of
 
 _T = TypeVar("_T")
 
-_FULL_QUEUE_WAIT_SECONDS = 10.0
 _RESULT_POLL_SECONDS = 10.0  # Below the default timeouts of common proxies.
 _OUTAGE_PAUSE_SECONDS = 0.25
-
-
-class Session:
-    """The part of a client that belongs to one event loop."""
-
-    def __init__(self, transport: Transport) -> None:
-        self.transport = transport
-        self.enqueues = Batcher(self._send_batch)
-
-    async def enqueue(
-        self, path: str, body: bytes, key: str | None, wait_seconds: float | None, trace_parent: str | None = None
-    ) -> Json:
-        query = "" if wait_seconds is None else f"?waitMs={milliseconds(wait_seconds)}"
-        key = new_key() if key is None else key
-        return await self.transport.request(
-            "POST", f"{path}/jobs{query}", body, key=key, wait_seconds=wait_seconds or 0, trace_parent=trace_parent
-        )
-
-    async def enqueue_batched(self, path: str, job: bytes) -> Json:
-        return await self.enqueues.submit(path, job)
-
-    async def _send_batch(self, path: str, jobs: list[bytes], elapsed_seconds: float) -> list[Json]:
-        # The parts of a rejected batch wait for room in a full queue only for the rest of the default time.
-        wait_seconds = None if elapsed_seconds < 1 else max(0, _FULL_QUEUE_WAIT_SECONDS - elapsed_seconds)
-        if len(jobs) == 1:
-            return [await self.enqueue(path, jobs[0], None, wait_seconds)]
-        return list((await self.enqueue(path, encode_list("jobs", jobs), None, wait_seconds))["jobs"])
 
 
 class AsyncClient(Management, Schedules):
@@ -72,8 +43,6 @@ class AsyncClient(Management, Schedules):
         middleware: Runs around each call of `enqueue` and `enqueue_many`.
     """
 
-    _event_transport: type[EventTransport] = AsyncEventTransport
-
     def __init__(
         self,
         servers: str | Sequence[str] | None = None,
@@ -85,12 +54,12 @@ class AsyncClient(Management, Schedules):
         middleware: Sequence[Middleware] = (),
     ) -> None:
         self._middleware = checked(middleware)
-        self._cluster = Cluster(servers, token, ca_file)
-        self._timeout_seconds = None if request_timeout is None else seconds(request_timeout)
-        self._retry_seconds = seconds(retry_for)
-        if (self._timeout_seconds is not None and self._timeout_seconds <= 0) or self._retry_seconds < 0:
+        cluster = Cluster(servers, token, ca_file)
+        timeout_seconds = None if request_timeout is None else seconds(request_timeout)
+        retry_seconds = seconds(retry_for)
+        if (timeout_seconds is not None and timeout_seconds <= 0) or retry_seconds < 0:
             raise ValueError("request_timeout must be positive, and retry_for must not be negative.")
-        self._sessions: dict[asyncio.AbstractEventLoop, Session] = {}
+        self._sessions = self._create_sessions(cluster, timeout_seconds, retry_seconds)
 
     async def __aenter__(self) -> "AsyncClient":
         return self
@@ -100,9 +69,7 @@ class AsyncClient(Management, Schedules):
 
     async def aclose(self) -> None:
         """Waits for the batches in flight and closes the connections. A later call opens new ones."""
-        if session := self._sessions.pop(asyncio.get_running_loop(), None):
-            await session.enqueues.join()
-            await session.transport.aclose()
+        await self._sessions.close_current()
 
     @overload
     async def enqueue(
@@ -255,8 +222,7 @@ class AsyncClient(Management, Schedules):
 
         If a node fails, the stream resumes on another. It raises `RequestFailedError` if none responds within `retry_for`.
         """
-        transport = self._event_transport(self._cluster, timeout_seconds=self._timeout_seconds, retry_seconds=self._retry_seconds)
-        return transport.events(queue, after)
+        return self._sessions.new_event_transport().events(queue, after)
 
     async def _send_job(
         self, queue: str, job: Json, key: str | None, wait_if_full: Duration | None, trace_parent: str | None = None
@@ -297,16 +263,14 @@ class AsyncClient(Management, Schedules):
         await self._session().transport.pause(seconds)
 
     def _session(self) -> Session:
-        # Connections cannot move between event loops, but a module-level client may see several: one per asyncio.run(),
-        # per thread or per forked process.
-        loop = asyncio.get_running_loop()
-        if loop not in self._sessions:
-            for known in list(self._sessions):
-                if known.is_closed():
-                    self._sessions.pop(known, None)
-            transport = Transport(self._cluster, timeout_seconds=self._timeout_seconds, retry_seconds=self._retry_seconds)
-            self._sessions[loop] = Session(transport)
-        return self._sessions[loop]
+        return self._sessions.current()
+
+    def _create_sessions(self, cluster: Cluster, timeout_seconds: float | None, retry_seconds: float) -> Sessions:
+        # The constructor imports aiohttp. The first request would stall its event loop, and an import on another thread could
+        # be interrupted by a fork, whose child then has a module that stays locked.
+        from ._aio.sessions import AsyncSessions
+
+        return AsyncSessions(cluster, timeout_seconds, retry_seconds)
 
 
 async def read_pages(transport: Transport, path: str, name: str) -> list[Json]:

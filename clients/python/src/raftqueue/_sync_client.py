@@ -10,14 +10,14 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Itera
 from typing import Any, Concatenate, ParamSpec, TypeVar, Unpack, overload
 
 from ._blocking import run_blocking
-from ._client import AsyncClient, Session
-from ._management.events import BlockingEventTransport
+from ._client import AsyncClient
 from ._middleware.middleware import Middleware
-from ._models import EnqueuedJob, Json
+from ._models import EnqueuedJob
 from ._options import Duration, JobOptions
+from ._sessions import BlockingSessions, Sessions
 from ._tasks.enqueued_task import EnqueuedTask
 from ._tasks.task_call import TaskCall
-from ._transport import BlockingTransport
+from ._transport import Cluster
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
@@ -59,27 +59,9 @@ def _iterating(
     return call
 
 
-class _UnbatchedSession(Session):
-    async def enqueue_batched(self, path: str, job: bytes) -> Json:
-        return await self.enqueue(path, job, None, None)
-
-
 class _BlockingClient(AsyncClient):
-    _event_transport = BlockingEventTransport
-
-    def __init__(self, *args: Any, **kwargs: Any) -> None:
-        super().__init__(*args, **kwargs)
-        self._by_process: dict[int, Session] = {}  # uWSGI forks without running Python's fork hooks.
-
-    async def aclose(self) -> None:
-        if session := self._by_process.pop(os.getpid(), None):
-            await session.transport.aclose()
-
-    def _session(self) -> Session:
-        if session := self._by_process.get(os.getpid()):
-            return session
-        transport = BlockingTransport(self._cluster, timeout_seconds=self._timeout_seconds, retry_seconds=self._retry_seconds)
-        return self._by_process.setdefault(os.getpid(), _UnbatchedSession(transport))
+    def _create_sessions(self, cluster: Cluster, timeout_seconds: float | None, retry_seconds: float) -> Sessions:
+        return BlockingSessions(cluster, timeout_seconds, retry_seconds)
 
 
 class Client:

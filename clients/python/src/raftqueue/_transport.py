@@ -1,6 +1,6 @@
 """Sends requests to the nodes of a cluster, with failover."""
 
-import asyncio
+import abc
 import json
 import os
 import random
@@ -16,7 +16,7 @@ from typing import Any, ClassVar
 from urllib.parse import quote, urlsplit
 
 from ._blocking import BlockingConnections, run_blocking
-from ._connections import Connections, NoResponseError, Request, Sender
+from ._connections import NoResponseError, Request, Sender
 from ._diagnosis import UNDELIVERABLE, Diagnosis, is_suspicious
 from ._errors import (
     AccessDeniedError,
@@ -30,7 +30,6 @@ from ._errors import (
 )
 from ._failover import PROBE_TIMEOUT_SECONDS, GrowingTimeout, NodeWatch, ReadinessProbes
 from ._models import Json
-from ._threads import in_background
 
 _HEADER_VALUE = re.compile(r"[!-~]([ -~]*[!-~])?")
 _ERROR_TYPES = {
@@ -94,7 +93,7 @@ def _token_from_environment() -> str | None:
 
 
 @dataclass
-class _Failure:
+class Failure:
     """A failed attempt. It is ambiguous if the request may have taken effect."""
 
     error: RaftQueueError
@@ -102,8 +101,8 @@ class _Failure:
     retry_after_seconds: float = 0
 
 
-class Transport:
-    """The connections of one event loop. Every request must be safe to repeat: a read, idempotent, or sent with a key."""
+class Transport(abc.ABC):
+    """The connections to a cluster. Every request must be safe to repeat: a read, idempotent, or sent with a key."""
 
     def __init__(self, cluster: Cluster, *, timeout_seconds: float | None, retry_seconds: float) -> None:
         self.last_response_at = time.monotonic()
@@ -172,7 +171,7 @@ class Transport:
             wait_ends_at = time.monotonic() + wait_seconds
             reply = await self._attempt(request, servers[index], timeout_seconds, wait_seconds, watch)
             duration_seconds = time.monotonic() - wait_ends_at
-            if not isinstance(reply, _Failure):
+            if not isinstance(reply, Failure):
                 timeout.record(duration_seconds)
                 if attempt > 0:
                     self._preferred = index
@@ -210,14 +209,14 @@ class Transport:
             await self.pause(pause)
         raise reply.error if ambiguous is None else _unknown_outcome(ambiguous, reply.error)
 
-    async def _diagnose(self, diagnosis: Diagnosis, request: Request, server: str, failure: _Failure, is_final: bool) -> bool:
+    async def _diagnose(self, diagnosis: Diagnosis, request: Request, server: str, failure: Failure, is_final: bool) -> bool:
         """Returns whether the diagnosis needs another attempt, and raises an error if the request is undeliverable."""
 
         async def probe() -> bool:
             headers = {name: value for name, value in request.headers.items() if name != "Idempotency-Key"}
             harmless = Request(request.method, request.path, headers, diagnosis.probe)
             reply = await self._attempt(harmless, server, self._timeout.initial_seconds, 0, None)
-            return not isinstance(reply, _Failure) or reply.error.code == "invalid_request"
+            return not isinstance(reply, Failure) or reply.error.code == "invalid_request"
 
         suspicious = is_suspicious(failure.error, was_sent=failure.ambiguous)
         if (is_final and not suspicious) or (pause := await diagnosis.record(server, suspicious, probe)) is None:
@@ -227,15 +226,15 @@ class Transport:
         await self.pause(pause)
         return True
 
-    def _connect(self, server: str) -> Sender:
-        return Connections(server, self._cluster.tls)
+    @abc.abstractmethod
+    def _connect(self, server: str) -> Sender: ...
 
-    async def pause(self, seconds: float) -> None:
-        await asyncio.sleep(seconds)
+    @abc.abstractmethod
+    async def pause(self, seconds: float) -> None: ...
 
     async def _attempt(
         self, request: Request, server: str, timeout_seconds: float, wait_seconds: float, watch: NodeWatch | None
-    ) -> Json | _Failure:
+    ) -> Json | Failure:
         if server not in self._connections:
             self._connections.setdefault(server, self._connect(server))  # Another thread may have been faster.
         try:
@@ -243,29 +242,13 @@ class Transport:
         except NoResponseError as failure:
             error = RequestFailedError(str(failure), code="unreachable")
             error.__cause__ = failure.__cause__
-            return _Failure(error, ambiguous=failure.sent)
+            return Failure(error, ambiguous=failure.sent)
         data = {} if status == 204 else _decode(content)
         if data is None or (status >= 300 and not isinstance(data.get("code"), str)):
             message = f"{server} responded with status {status}, but not as a RaftQueue node does."
-            return _Failure(RequestFailedError(message, code="invalid_response", status=status), ambiguous=True)
+            return Failure(RequestFailedError(message, code="invalid_response", status=status), ambiguous=True)
         self.last_response_at = time.monotonic()
         return data if status < 300 else _problem(status, data)
-
-
-class BackgroundTransport(Transport):
-    """Keeps its connections on the background loop.
-
-    An event loop resolves host names in its default executor. If handlers occupy all of its threads with `asyncio.to_thread`,
-    a worker that used the same loop could not connect, and would lose its leases.
-    """
-
-    async def aclose(self) -> None:
-        await in_background(super().aclose())
-
-    async def _attempt(
-        self, request: Request, server: str, timeout_seconds: float, wait_seconds: float, watch: NodeWatch | None
-    ) -> Json | _Failure:
-        return await in_background(super()._attempt(request, server, timeout_seconds, wait_seconds, watch))
 
 
 class BlockingTransport(Transport):
@@ -302,7 +285,7 @@ def _decode(content: bytes) -> Json | None:
     return None
 
 
-def _problem(status: int, problem: Json) -> _Failure:
+def _problem(status: int, problem: Json) -> Failure:
     code, detail, errors = problem["code"], problem.get("detail", ""), problem.get("errors", [])
     details = (f"{error['pointer']}: {error['detail']}" for error in errors)
     error = _ERROR_TYPES.get(code, RequestFailedError)(
@@ -313,7 +296,7 @@ def _problem(status: int, problem: Json) -> _Failure:
         pointers=[error["pointer"] for error in errors],
     )
     retry_after_seconds = problem.get("retryAfterMs", 0) / 1000 if code in ("overloaded", "no_leader") else 0
-    return _Failure(error, status >= 500 and status not in (501, 503), retry_after_seconds)
+    return Failure(error, status >= 500 and status not in (501, 503), retry_after_seconds)
 
 
 def _unknown_outcome(ambiguous: RaftQueueError, last: RaftQueueError) -> OutcomeUnknownError:

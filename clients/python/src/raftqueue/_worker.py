@@ -10,6 +10,7 @@ import socket
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, TypeVar
 
+from ._aio.transport import BackgroundTransport
 from ._batch_handler import BatchFunction, BatchHandler
 from ._dispatcher import Dispatcher, Handlers
 from ._errors import AccessDeniedError, OutcomeUnknownError, RaftQueueError
@@ -29,7 +30,7 @@ from ._running_job import RunningJob
 from ._state import WorkerState
 from ._tasks.task import Task
 from ._threads import DaemonExecutor
-from ._transport import BackgroundTransport, Cluster
+from ._transport import Cluster
 
 _H = TypeVar("_H", bound=Handler)
 _B = TypeVar("_B", bound=BatchFunction)

@@ -23,7 +23,7 @@ class TimeoutTests(Case):
         server = await asyncio.start_server(respond_once, "127.0.0.1", 0)
         self.addCleanup(server.close)
         transport = self.connect(f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}", retry_for=0)._session().transport
-        with patch("raftqueue._connections.KEEP_ALIVE_SECONDS", 3600):
+        with patch("raftqueue._aio.connections.KEEP_ALIVE_SECONDS", 3600):
             await asyncio.gather(transport.request("GET", "/"), transport.request("GET", "/"))
         with self.assertRaises(raftqueue.OutcomeUnknownError):
             await transport.request("POST", "/v1/leases", b"{}", timeout=GrowingTimeout(0.5, 0.5))

@@ -36,6 +36,8 @@ async def count(text: str) -> int:
 
 
 def call_task(client: raftqueue.Client) -> str:
+    raftqueue.Workre("text")  # type: ignore[attr-defined]
+    raftqueue.Worker("text", concurrency="1")  # type: ignore[arg-type]
     count.bind(1)  # type: ignore[arg-type]
     job = client.enqueue(count.bind("text"))
     length = client.wait_for_result(job)

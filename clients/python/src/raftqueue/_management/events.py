@@ -10,14 +10,12 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from urllib.parse import urlencode
 
-import aiohttp
-
 from .._blocking import BlockingConnection
-from .._connections import NoResponseError, Request, Sender, watched_timeout
+from .._connections import Request, Sender
 from .._failover import GrowingTimeout, NodeWatch
 from .._transport import BlockingTransport, Transport
 
-_IDLE_TIMEOUT_SECONDS = 40.0
+IDLE_TIMEOUT_SECONDS = 40.0
 """A node writes to an idle stream every 15 seconds, so a longer silence means that the connection is dead."""
 
 _RECONNECT_DELAY_SECONDS = 0.1
@@ -43,7 +41,7 @@ class JobEvent:
     at: datetime | None = None
 
 
-class EventTransport(Transport, abc.ABC):
+class EventTransport(Transport):
     """Opens one stream with the usual failover."""
 
     position: str | None
@@ -75,27 +73,6 @@ class EventTransport(Transport, abc.ABC):
         """Returns the next complete message, or None if the connection has ended or its node is no longer ready."""
 
 
-class AsyncEventTransport(EventTransport):
-    async def open(self, server: str, request: Request, timeout_seconds: float) -> tuple[int, str, bytes]:
-        session = aiohttp.ClientSession(cookie_jar=aiohttp.DummyCookieJar(), timeout=aiohttp.ClientTimeout())
-        self.cleanup.push_async_callback(session.close)
-        try:
-            async with watched_timeout(timeout_seconds, self.watch):
-                self._response = response = await session.get(
-                    server + request.path, headers=request.headers, ssl=self._cluster.tls, allow_redirects=False
-                )
-                self.cleanup.callback(response.close)
-                return response.status, response.content_type, await response.read() if response.status >= 300 else b""
-        except (aiohttp.ClientError, OSError) as cause:
-            raise NoResponseError.caused_by(cause, server, sent=False) from cause
-
-    async def _read_message(self) -> dict[str, str] | None:
-        with contextlib.suppress(aiohttp.ClientError, OSError):
-            async with watched_timeout(_IDLE_TIMEOUT_SECONDS, self.watch):
-                return await _read_fields(self._response.content.readline)
-        return None
-
-
 class BlockingEventTransport(EventTransport, BlockingTransport):
     async def open(self, server: str, request: Request, timeout_seconds: float) -> tuple[int, str, bytes]:
         self._connection = BlockingConnection(server, self._cluster.tls, GrowingTimeout(timeout_seconds, timeout_seconds))
@@ -108,9 +85,9 @@ class BlockingEventTransport(EventTransport, BlockingTransport):
         async def read_line() -> bytes:
             return self._response.readline()
 
-        self._connection.set_timeout(_IDLE_TIMEOUT_SECONDS, self.watch)
+        self._connection.set_timeout(IDLE_TIMEOUT_SECONDS, self.watch)
         with contextlib.suppress(http.client.HTTPException, OSError):
-            return await _read_fields(read_line)
+            return await read_fields(read_line)
         return None
 
 
@@ -136,7 +113,7 @@ class _Opener:
         await self.owner.cleanup.aclose()
 
 
-async def _read_fields(read_line: Callable[[], Awaitable[bytes]]) -> dict[str, str] | None:
+async def read_fields(read_line: Callable[[], Awaitable[bytes]]) -> dict[str, str] | None:
     fields: dict[str, str] = {}
     while (line := await read_line()).endswith(b"\n"):
         if not line.strip():

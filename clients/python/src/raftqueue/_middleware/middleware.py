@@ -2,9 +2,12 @@
 
 from collections.abc import Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
+from typing import TYPE_CHECKING
 
-from .._running_job import RunningJob
 from .outgoing_job import OutgoingJob
+
+if TYPE_CHECKING:  # A producer does not load the worker's modules.
+    from .._running_job import RunningJob
 
 
 class Middleware:
@@ -22,7 +25,7 @@ class Middleware:
         """
         return nullcontext()
 
-    def handle(self, job: RunningJob) -> AbstractContextManager[object]:
+    def handle(self, job: "RunningJob") -> AbstractContextManager[object]:
         """Returns a context manager that the handler's thread or task enters around the handler.
 
         It sees the exception that ends the run. `JobSuspended` and `asyncio.CancelledError` are not instances of `Exception`,

@@ -62,11 +62,10 @@ class ScheduleTests(Case):
 
     async def test_an_update_keeps_everything_else(self):
         job = {"type": "bill", "headers": {"a": "b"}, "retry": raftqueue.Backoff("fixed"), "overlap": "skip", "missed": "skip"}
-        no_months = {"every_months": None, "time_zone": None}
         for payload, timing in [
             ({"id": 2**63, "note": None}, {}),
-            (b"\xff", {**no_months, "cron": "0 9 1-7 * MON", "day_match": "both"}),
-            (None, {**no_months, "every": timedelta(days=1)}),
+            (b"\xff", {"every_months": None, "cron": "0 9 1-7 * MON", "day_match": "both"}),
+            (None, {"every_months": None, "time_zone": None, "every": timedelta(days=1)}),
         ]:
             with self.subTest(payload):
                 await self.put(payload, **job, **timing)

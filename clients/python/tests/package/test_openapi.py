@@ -91,6 +91,8 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
             ("JobLog.logs", lambda line: _models.parse_log({"logs": [line]}), ""),
             # These fields are available in `Schedule.raw`.
             ("Schedule", _models.parse_schedule, "job lastJob lastError payloadHidden"),
+            ("Backfill", _models.parse_backfill, ""),
+            ("Backfill.jobs", lambda job: _models.parse_backfill({"jobs": [job], "etag": ""}), ""),
             ("Limit", parse_limit, ""),
             # These fields are available in `Queue.raw`.
             ("Queue", parse_queue, "settings payloadHidden enqueuedTotal succeededTotal failedTotal"),
@@ -122,6 +124,11 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
             schedule.raw["job"] = {}
             await client.update_schedule(schedule)
         self.assertEqual([fields_of("ScheduleSpec")] * 2, [set(json.loads(call.args[2])) for call in request.call_args_list])
+
+    async def test_every_field_of_a_backfill_is_sent(self):
+        with patch.object(AsyncClient, "_request", return_value=Response(schema_at("Backfill"))) as request:
+            await AsyncClient("http://127.0.0.1").backfill_schedule("name", datetime.now(UTC), datetime.now(UTC))
+        self.assertEqual(fields_of("BackfillRequest"), set(json.loads(request.call_args.args[2])))
 
     def test_the_messages_of_the_worker_have_no_new_fields(self):
         """The worker handles these messages as plain dictionaries, so all their fields are listed."""

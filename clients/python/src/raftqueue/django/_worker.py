@@ -4,7 +4,7 @@ import inspect
 import traceback
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from django.core.exceptions import ImproperlyConfigured
 from django.tasks import DEFAULT_TASK_BACKEND_ALIAS, Task, TaskContext, TaskResult, TaskResultStatus, task_backends
@@ -18,11 +18,13 @@ from .._job_run import Handler, JobRun
 from .._outcomes import Reschedule, Snooze, deciding_error, is_permanent, result_error
 from .._running_job import RunningJob
 from .._values import convert_checked
-from .._worker import Worker
 from ._backend import TaskBackend, checked_backend
 from ._database import DatabaseMiddleware
 from ._discovery import discover_tasks
 from ._results import AttemptError, task_arguments, task_result, with_return_value
+
+if TYPE_CHECKING:
+    from .._worker import Worker
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,7 +36,7 @@ class JobContext(TaskContext):
 
 def create_worker(
     backend: str = DEFAULT_TASK_BACKEND_ALIAS, *, queues: str | Sequence[str] | Mapping[str, int] | None = None, **options: Any
-) -> Worker:
+) -> "Worker":
     """Returns a worker for the tasks in the `tasks` modules of the installed applications, and in all other imported modules.
 
     Args:
@@ -45,6 +47,8 @@ def create_worker(
     Raises:
         ImproperlyConfigured: The backend is not RaftQueue, a queue is not one of its `QUEUES`, or no task was found.
     """
+    from .._worker import Worker  # It imports aiohttp, which a web process does not need.
+
     source = checked_backend(task_backends[backend])
     if queues is None:
         # A single queue has no weight, because the cluster does not prefetch from weighted queues.

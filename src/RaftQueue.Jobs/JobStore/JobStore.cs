@@ -461,18 +461,7 @@ public sealed partial class JobStore : IDisposable
     /// <inheritdoc cref="Schedules.ReturnSetAside"/>
     public void ReturnSetAsideSchedules() => _state.Schedules.ReturnSetAside();
 
-    /// <inheritdoc cref="RecurringJobs.TryWrite"/>
-    public bool TryWriteSchedule(ReadOnlySpan<byte> name, in MessagePackWriter writer) => _recurring.TryWrite(name, writer);
-
-    /// <inheritdoc cref="RecurringJobs.Write"/>
-    public int WriteSchedules(
-        ReadOnlySpan<byte> afterName,
-        int limit,
-        int maxBytes,
-        PooledBuffer into,
-        ReadOnlySpan<byte> prefix = default,
-        ReadOnlySpan<byte> queue = default
-    ) => _recurring.Write(afterName, limit, maxBytes, into, prefix, queue);
+    internal RecurringJobs Recurring => _recurring;
 
     /// <inheritdoc cref="LimitCommands.TryWrite"/>
     public bool TryWriteLimit(ReadOnlySpan<byte> name, in MessagePackWriter writer)

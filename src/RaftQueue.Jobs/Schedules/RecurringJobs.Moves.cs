@@ -17,6 +17,27 @@ internal sealed partial class RecurringJobs
         : _queues.Find(queue) is null && !_state.HasRoomForQueue ? ResultCode.TooManyQueues
         : ResultCode.Ok;
 
+    /// <summary>
+    /// Writes the result that a command would get from its idempotency key, in the format of
+    /// <see cref="Views.CommandResultReader"/>. Returns false if this shard does not have the key.
+    /// </summary>
+    public bool TryWriteStoredResult(scoped in CommandEnvelope envelope, in MessagePackWriter writer)
+    {
+        _pages.BeginStep();
+        if (
+            !_idempotency.TryFind(envelope, out _, out IdempotencyRecord record)
+            || record.ExpiresAt <= _state.Root.LastTimestampMs
+        )
+            return false;
+        bool isRepeated = IdempotencyKeys.HasSameBody(envelope, record);
+        writer.WriteRecordHeader(Views.CommandResultReader.RequiredFields);
+        writer.WriteInt64((byte)(isRepeated ? ResultCode.Ok : ResultCode.IdempotencyConflict));
+        writer.WriteBool(isRepeated);
+        writer.WriteInt64(record.Index);
+        writer.WriteRawOrNil(isRepeated ? _idempotency.ReadResult(record) : []);
+        return true;
+    }
+
     /// <summary>Returns whether another schedule fits, and is within the share of a caller with these patterns.</summary>
     private bool HasRoom(ReadOnlySpan<byte> callerQueues)
     {

@@ -30,7 +30,7 @@ public sealed class MonthlyAnchor(long startMs, int everyMonths, ZoneRules zone)
         }
     }
 
-    /// <summary>Like a fixed time of <see cref="Cron"/>, a skipped time is the gap's end, and a repeated time its first.</summary>
+    /// <summary>As in <see cref="Cron"/>, a skipped time is the end of the gap, and a repeated time its first.</summary>
     private long TimeOf(long wallMs)
     {
         for (long fromMs = wallMs - DayMs; ; )

@@ -31,7 +31,7 @@ public sealed class Recurrence
     }
 
     /// <summary>Creates a recurrence with a fixed period of at least 1 ms.</summary>
-    /// <param name="startMs">The first occurrence. Without it, the period counts from the time that is passed to a method.</param>
+    /// <param name="startMs">The first occurrence. Without it, the period counts from the time that a caller passes.</param>
     public static Recurrence Every(long milliseconds, long? startMs = null) =>
         new(
             afterMs => afterMs < startMs ? startMs : afterMs + milliseconds - ((afterMs - startMs ?? 0) % milliseconds),

@@ -54,7 +54,11 @@ public sealed class NameRaceTests
             {
                 string value = status == 201 ? "*" : (string)node.Complete(PutAsync(node, name, 1)).Json["etag"]!;
                 Reply[] replies = Race(node, random, shard =>
-                    node.BeginAsync($"PUT /v1/schedules/{name}", $$"""{"cron":"@hourly","queue":"{{s_queues[shard]}}"}""", headers: (header, value))
+                    node.BeginAsync(
+                        $"PUT /v1/schedules/{name}",
+                        $$"""{"cron":"@hourly","queue":"{{s_queues[shard]}}"}""",
+                        headers: (header, value)
+                    )
                 );
                 Assert.Equal([status, 412, 412], replies.Select(reply => reply.Status).Order());
                 Assert.Equal([s_queues[Array.FindIndex(replies, reply => reply.Status == status)]], QueuesOf(node, name));

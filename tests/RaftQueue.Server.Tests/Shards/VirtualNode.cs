@@ -79,7 +79,12 @@ internal sealed class VirtualNode : IDisposable
             .First(name => QueueName.ShardOf(Encoding.UTF8.GetBytes(name), shards).Value == shard);
 
     /// <summary>Starts a request such as <c>GET /v1/queues</c>, which progresses only while the node's loops are run.</summary>
-    public async Task<Reply> BeginAsync(string request, string? json = null, string token = AdminToken, params (string Name, string Value)[] headers)
+    public async Task<Reply> BeginAsync(
+        string request,
+        string? json = null,
+        string token = AdminToken,
+        params (string Name, string Value)[] headers
+    )
     {
         string[] parts = request.Split(' ', '?');
         using var response = new MemoryStream();

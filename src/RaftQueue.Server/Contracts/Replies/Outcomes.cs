@@ -171,7 +171,7 @@ internal static class Outcomes
             ),
             ResultCode.BackfillTooLarge => new Problem(
                 ProblemCode.PayloadTooLarge,
-                $"The jobs of a backfill can have at most {JobLimits.MaxBackfillBytes >> 20} MiB together. Backfill the period in parts."
+                $"The jobs exceed {JobLimits.MaxBackfillBytes >> 20} MiB together. Backfill the period in parts."
             ),
             ResultCode.SchedulesFull => new Problem(
                 ProblemCode.TooManySchedules,

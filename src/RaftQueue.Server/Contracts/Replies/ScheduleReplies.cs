@@ -137,7 +137,7 @@ internal static class ScheduleReplies
         return output.WrittenSpan;
     }
 
-    /// <summary>Returns the next run times before the end: those in the state, followed by ones that this node computes.</summary>
+    /// <summary>Returns the next run times before the end: the stored ones, and then ones that this node computes.</summary>
     /// <param name="error">Why the schedule gets no further times, or null.</param>
     private static long[] Next(scoped in ScheduleView schedule, long nowMs, out string? error)
     {

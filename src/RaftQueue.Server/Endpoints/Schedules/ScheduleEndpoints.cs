@@ -41,7 +41,7 @@ internal static class ScheduleEndpoints
                 .WithMetadata(Preconditions.IfMatchOrNoneMatch);
     }
 
-    /// <summary>Reads the name, the idempotency key and the condition of a write whose body has been received, and runs it.</summary>
+    /// <summary>Runs a write whose body has been received, with its name, idempotency key and condition.</summary>
     internal static async Task<Problem?> ChangeAsync(RequestContext context, Func<ScheduleWrite, Task<Problem?>> change)
     {
         if (context.ReadKey(out IdempotencyKey? key) is { } keyError)

@@ -8,7 +8,8 @@ public sealed class BackfillTests
     private const string Minutely = "'cron':'* * * * *'";
 
     [Fact]
-    public Task ABackfillEnqueuesWhatItsDryRunLists() => RunAsync(node =>
+    public Task ABackfillEnqueuesWhatItsDryRunLists() =>
+        RunAsync(node =>
         {
             node.Put("'everyMonths':1,'startAt':'2026-08-31T09:00:00Z','endAt':'2026-12-01T00:00:00Z','overlap':'skip'", "$c");
             node.Ok("POST /v1/schedules/s/pause");
@@ -26,7 +27,8 @@ public sealed class BackfillTests
         });
 
     [Fact]
-    public Task ABackfillRepeatsOccurrencesFromItsStartUntilBeforeItsEnd() => RunAsync(node =>
+    public Task ABackfillRepeatsOccurrencesFromItsStartUntilBeforeItsEnd() =>
+        RunAsync(node =>
         {
             node.Put(Minutely);
             node.Advance(200_000);
@@ -42,7 +44,8 @@ public sealed class BackfillTests
     [InlineData(Minutely, -60, 60, 0, "future")]
     [InlineData(Minutely, -60, -60, 0, "after from")]
     [InlineData("'everyMs':1000", -60, 0, 0, "startAt")]
-    public Task ThePeriodIsBounded(string timing, int from, int to, int jobs, string? error) => RunAsync(node =>
+    public Task ThePeriodIsBounded(string timing, int from, int to, int jobs, string? error) =>
+        RunAsync(node =>
         {
             node.Put(timing);
             Reply reply = Backfill(node, from, to);
@@ -58,7 +61,8 @@ public sealed class BackfillTests
     [InlineData("'payload':1", "PATCH /v1/queues/$a", "{'maxJobs':99}", "queue_full")]
     [InlineData("'payload':1", "PUT /v1/quotas/*", "{'maxBytes':10000}", "quota_exceeded")]
     [InlineData("'payload':'LARGE'", null, null, "payload_too_large")]
-    public Task ABackfillThatDoesNotFitEnqueuesNothing(string job, string? request, string? body, string code) => RunAsync(node =>
+    public Task ABackfillThatDoesNotFitEnqueuesNothing(string job, string? request, string? body, string code) =>
+        RunAsync(node =>
         {
             node.Put($"{Minutely},'job':{{{job.Replace("LARGE", new string('x', 200_000), StringComparison.Ordinal)}}}");
             if (request is not null)
@@ -69,7 +73,8 @@ public sealed class BackfillTests
         });
 
     [Fact]
-    public Task AWindowOfOnePeriodDropsNeitherABackfilledRunNorTheNextOne() => RunAsync(node =>
+    public Task AWindowOfOnePeriodDropsNeitherABackfilledRunNorTheNextOne() =>
+        RunAsync(node =>
         {
             node.Advance(10_000);
             node.Put($"{Minutely},'job':{{'unique':{{'key':'k','until':'window','windowMs':60000}}}}");
@@ -82,7 +87,8 @@ public sealed class BackfillTests
     private static Reply Backfill(LongJobNode node, long from, long to, string members = "") =>
         node.Send("POST /v1/schedules/s/backfill", $"{{'from':'{At(from)}','to':'{At(to)}'{members}}}");
 
-    private static string[] TimesOf(Reply reply) => [.. reply.Json["jobs"]!.AsArray().Select(job => (string)job!["scheduledFor"]!)];
+    private static string[] TimesOf(Reply reply) =>
+        [.. reply.Json["jobs"]!.AsArray().Select(job => (string)job!["scheduledFor"]!)];
 
     private static Task RunAsync(Action<LongJobNode> test) => LongJobNode.RunAsync(3, test);
 }

@@ -8,13 +8,19 @@ namespace RaftQueue.Server.Tests.Rules;
 public sealed class ScheduleBoundsTests
 {
     [Fact]
-    public Task BillingOnThe31stRunsEveryMonthBetweenTwoDates() => RunAsync(node =>
+    public Task BillingOnThe31stRunsEveryMonthBetweenTwoDates() =>
+        RunAsync(node =>
         {
-            node.Put("'everyMonths':1,'startAt':'2027-01-31T09:00:00+01:00','endAt':'2027-05-31T09:00:00+02:00','timeZone':'Europe/Berlin'");
+            node.Put(
+                "'everyMonths':1,'startAt':'2027-01-31T08:00:00Z','endAt':'2027-05-31T07:00:00Z','timeZone':'Europe/Berlin'"
+            );
             node.AdvanceTo("2027-09-01T00:00:00Z");
             Assert.Equal(["01-31T08:00", "02-28T08:00", "03-31T07:00", "04-30T07:00"], node.Fired().Select(time => time[5..16]));
             JsonNode ended = node.Schedule();
-            Assert.Equal((true, "[]", "all", null), ((bool?)ended["ended"], ended["nextRuns"]!.ToJsonString(), (string?)ended["missed"], ended["lastError"]));
+            Assert.Equal(
+                (true, "[]", "all", null),
+                ((bool?)ended["ended"], ended["nextRuns"]!.ToJsonString(), (string?)ended["missed"], ended["lastError"])
+            );
         });
 
     [Theory]
@@ -23,7 +29,8 @@ public sealed class ScheduleBoundsTests
     [InlineData(-61, "39 139 239")]
     [InlineData(-1_030, "70 170")]
     [InlineData(150, "150")]
-    public Task AnIntervalCountsFromItsStartAndARecentStartFires(int start, string fired) => RunAsync(node =>
+    public Task AnIntervalCountsFromItsStartAndARecentStartFires(int start, string fired) =>
+        RunAsync(node =>
         {
             node.Put($"'everyMs':100000,'startAt':'{At(start)}','endAt':'{At(250)}'");
             node.Advance(1_000_000);
@@ -31,7 +38,8 @@ public sealed class ScheduleBoundsTests
         });
 
     [Fact]
-    public Task ACronExpressionStartsInclusivelyAndEndsExclusively() => RunAsync(node =>
+    public Task ACronExpressionStartsInclusivelyAndEndsExclusively() =>
+        RunAsync(node =>
         {
             node.Put($"'cron':'* * * * *','startAt':'{At(120)}','endAt':'{At(240)}'");
             node.Advance(1_000_000);
@@ -39,7 +47,8 @@ public sealed class ScheduleBoundsTests
         });
 
     [Fact]
-    public Task ALaterPutNeverFiresForThePast() => RunAsync(node =>
+    public Task ALaterPutNeverFiresForThePast() =>
+        RunAsync(node =>
         {
             node.Put("'everyMs':9000000");
             node.Put($"'everyMs':100000,'startAt':'{At(-10)}','missed':'all'");
@@ -51,7 +60,8 @@ public sealed class ScheduleBoundsTests
     [InlineData("all", 50)]
     [InlineData("one", 1)]
     [InlineData("skip", 0)]
-    public Task MissedCoversAnOutageAcrossTheEnd(string missed, int count) => RunAsync(node =>
+    public Task MissedCoversAnOutageAcrossTheEnd(string missed, int count) =>
+        RunAsync(node =>
         {
             node.Put($"'everyMs':100000,'startAt':'{At(100)}','endAt':'{At(5_050)}','missed':'{missed}'");
             node.StayDownUntil(At(90_000));
@@ -60,7 +70,8 @@ public sealed class ScheduleBoundsTests
         });
 
     [Fact]
-    public Task AnEndedScheduleIsNotOverdueAndWritesNothing() => RunAsync(node =>
+    public Task AnEndedScheduleIsNotOverdueAndWritesNothing() =>
+        RunAsync(node =>
         {
             node.Put($"'everyMs':1000,'endAt':'{At(30)}','overlap':'skip'");
             node.Advance(100_000);
@@ -78,7 +89,8 @@ public sealed class ScheduleBoundsTests
     [InlineData(3, "$b")]
     [InlineData(40, "$a")]
     [InlineData(40, "$b")]
-    public Task ALaterEndKeepsTheDueOccurrencesAndOmitsThoseSinceTheFormerEnd(int due, string queue) => RunAsync(node =>
+    public Task ALaterEndKeepsTheDueOccurrencesAndOmitsThoseSinceTheFormerEnd(int due, string queue) =>
+        RunAsync(node =>
         {
             string timing = $"'everyMs':100000,'startAt':'{At(100)}','missed':'all'";
             node.Put($"{timing},'endAt':'{At((due * 100) + 50)}'");
@@ -99,7 +111,8 @@ public sealed class ScheduleBoundsTests
     [InlineData("'everyMonths':1,'startAt':'2027-01-30T23:30:00Z'", "Asia/Tokyo", "UTC", "2027-02-10T00:00:00Z")]
     [InlineData("'cron':'0 9 20 * *'", "Asia/Tokyo", "America/Los_Angeles", "2027-02-20T05:00:00Z")]
     [InlineData("'cron':'0 9 20 * *'", "America/Los_Angeles", "Asia/Tokyo", "2027-02-20T05:00:00Z")]
-    public Task AChangeOfZoneNeitherRepeatsNorOmitsAMonth(string timing, string before, string after, string changeAt) => RunAsync(node =>
+    public Task AChangeOfZoneNeitherRepeatsNorOmitsAMonth(string timing, string before, string after, string changeAt) =>
+        RunAsync(node =>
         {
             node.Put($"{timing},'timeZone':'{before}'");
             node.AdvanceTo(changeAt);
@@ -120,10 +133,13 @@ public sealed class ScheduleBoundsTests
     [InlineData("'everyMs':1000,'startAt':'2030-01-01'", "/startAt")]
     [InlineData("'everyMs':1000,'startAt':'2030-01-02T00:00:00Z','endAt':'2030-01-01T00:00:00Z'", "/endAt")]
     public Task AnInvalidTimingNamesItsField(string members, string pointer) =>
-        RunAsync(node => Assert.Equal([pointer], node.Send($"PUT {ScheduleRequests.Path}", $"{{'queue':'q',{members}}}").Pointers));
+        RunAsync(node =>
+            Assert.Equal([pointer], node.Send($"PUT {ScheduleRequests.Path}", $"{{'queue':'q',{members}}}").Pointers)
+        );
 
     [Fact]
-    public Task AScheduleCanEndBeforeItsFirstRun() => RunAsync(node =>
+    public Task AScheduleCanEndBeforeItsFirstRun() =>
+        RunAsync(node =>
         {
             Assert.True((bool?)node.Put($"'everyMonths':1,'startAt':'{At(100)}','endAt':'{At(100)}'")["ended"]);
             node.Advance(LongJobNode.DayMs);

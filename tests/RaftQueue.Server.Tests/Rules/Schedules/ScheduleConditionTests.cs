@@ -22,7 +22,14 @@ public sealed class ScheduleConditionTests
             node.Node.Restart();
             Assert.Equal(tags[0], (string?)node.Put(Hourly)["etag"]);
 
-            foreach ((string members, string queue) in new[] { ($"{Hourly},'job':{{'type':'t'}}", "$a"), (Hourly, "$a"), (Hourly, "$b") })
+            foreach (
+                (string members, string queue) in new[]
+                {
+                    ($"{Hourly},'job':{{'type':'t'}}", "$a"),
+                    (Hourly, "$a"),
+                    (Hourly, "$b"),
+                }
+            )
             {
                 tags.Add((string)node.Put(members, queue)["etag"]!);
                 Assert.Equal(tags[^1], TagOf(node));
@@ -56,11 +63,19 @@ public sealed class ScheduleConditionTests
     [InlineData("POST /v1/schedules/s/resume", null, 200)]
     [InlineData("POST /v1/schedules/s/run", null, 201)]
     [InlineData("POST /v1/schedules/s/backfill", "{'from':'2027-01-01T00:00:00Z','to':'2027-01-02T00:00:00Z'}", 201)]
-    public Task EveryWriteObeysItsConditionAndRepeatsItsFirstResult(string request, string? body, int status) => LongJobNode.RunAsync(3, node =>
+    public Task EveryWriteObeysItsConditionAndRepeatsItsFirstResult(string request, string? body, int status) =>
+        LongJobNode.RunAsync(3, node =>
         {
             string old = (string)node.Put(Hourly, "$b")["etag"]!;
             string before = node.Put("'cron':'@daily'", "$b").ToJsonString();
-            foreach ((string, string) condition in new[] { ("If-Match", $"\"{old}\""), ("If-Match", "\"other\""), ("If-None-Match", "*") })
+            foreach (
+                (string, string) condition in new[]
+                {
+                    ("If-Match", $"\"{old}\""),
+                    ("If-Match", "\"other\""),
+                    ("If-None-Match", "*"),
+                }
+            )
                 Assert.Equal(412, node.SendWith(request, body, condition).Status);
             Assert.Equal(before, node.Schedule().ToJsonString());
 

@@ -12,7 +12,9 @@ internal static class ScheduleRequests
 
     /// <summary>Formats the time that is this many seconds after the start of the test.</summary>
     public static string At(long seconds) =>
-        DateTimeOffset.FromUnixTimeMilliseconds(VirtualNode.StartMs + (seconds * 1000)).ToString("O", CultureInfo.InvariantCulture);
+        DateTimeOffset
+            .FromUnixTimeMilliseconds(VirtualNode.StartMs + (seconds * 1000))
+            .ToString("O", CultureInfo.InvariantCulture);
 
     public static long MsOf(string time) => DateTimeOffset.Parse(time, CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
 

@@ -15,7 +15,9 @@ public sealed class ScheduleSearchTests
     [InlineData("queue=unknown", "")]
     public Task SchedulesAreListedByPrefixAndQueue(string filter, string names) => LongJobNode.RunAsync(3, node =>
         {
-            foreach (string schedule in "a=$a bill=$b bill:=$c bill:1=$a bill:10=$a bill:10=$b bill:2=$b bill:3=$b z=$a".Split(' '))
+            foreach (
+                string schedule in "a=$a bill=$b bill:=$c bill:1=$a bill:10=$a bill:10=$b bill:2=$b bill:3=$b z=$a".Split(' ')
+            )
                 node.Ok($"PUT /v1/schedules/{schedule[..^3]}", $"{{'cron':'@daily','queue':'{schedule[^2..]}'}}");
             node.Send("DELETE /v1/schedules/bill:3");
             Assert.Equal(names, List(node, filter));

@@ -92,6 +92,28 @@ public sealed class RecentEventsTests : IDisposable
         Assert.Equal(EventPosition.EndOf(_shard.Store.AppliedIndex), known);
     }
 
+    [Fact]
+    [Trait("Category", "Long")]
+    public void TheEventsOfOtherQueuesNeitherReachAWatcherNorCauseItAGap()
+    {
+        byte[] quiet = [.. "quiet"u8];
+        var into = new JobEvent[2];
+        _shard.Enqueue("quiet", new PlainJob());
+        EventPosition seen = EventPosition.EndOf(_shard.Store.AppliedIndex);
+        for (int i = 0; i < 33; i++)
+            _shard.Enqueue("busy", [.. Enumerable.Repeat(new PlainJob(), 1_000)]);
+        Assert.Equal((0, seen), (_shard.Store.CopyEvents(into, seen, out EventPosition known, quiet), known));
+        Assert.Equal((0, true), (_shard.Store.CopyEvents(into, Start, out known, quiet), Start < known));
+
+        seen = EventPosition.EndOf(_shard.Store.AppliedIndex);
+        _shard.Enqueue("busy", new PlainJob(), new PlainJob());
+        JobId id = _shard.Enqueue("quiet", new PlainJob())[0];
+        Assert.Equal((1, id), (_shard.Store.CopyEvents(into, seen, out _, quiet), into[0].Job));
+
+        _shard.Replica.Reopen();
+        Assert.Equal((0, true), (_shard.Store.CopyEvents(into, seen, out known, quiet), seen < known));
+    }
+
     private JobEvent[] Read(EventPosition after)
     {
         var events = new JobEvent[40_000];

@@ -13,13 +13,12 @@ public sealed class EventFeed
 
     private readonly Node _node;
     private readonly Caller _caller;
-    private readonly byte[] _queue;
     private readonly FollowedShard[] _shards;
 
     internal EventFeed(Node node, Caller caller, byte[] queue)
     {
-        (_node, _caller, _queue) = (node, caller, queue);
-        _shards = [.. node.ShardsOf(queue).Select(shard => new FollowedShard(shard))];
+        (_node, _caller) = (node, caller);
+        _shards = [.. node.ShardsOf(queue).Select(shard => new FollowedShard(shard, queue))];
     }
 
     /// <summary>
@@ -72,7 +71,7 @@ public sealed class EventFeed
             foreach (JobEvent jobEvent in shard.Events)
             {
                 shard.Position = jobEvent.Position;
-                if (_queue.Length == 0 ? _caller.MayUse(jobEvent.Queue) : _queue.AsSpan().SequenceEqual(jobEvent.Queue))
+                if (_caller.MayUse(jobEvent.Queue))
                     into.Add((jobEvent, PositionText()));
             }
 
@@ -93,8 +92,9 @@ public sealed class EventFeed
         );
 
     /// <summary>Tracks how far this feed has read the events of one shard.</summary>
-    private sealed class FollowedShard(ShardId id)
+    private sealed class FollowedShard(ShardId id, byte[] queue)
     {
+        private readonly byte[] _queue = queue;
         private readonly JobEvent[] _events = new JobEvent[EventsPerRead];
         private int _count;
         private EventPosition _knownSince;
@@ -139,7 +139,7 @@ public sealed class EventFeed
                     static (store, shard, _) =>
                     {
                         if (shard.Position is { } after)
-                            shard._count = store.CopyEvents(shard._events, after, out shard._knownSince);
+                            shard._count = store.CopyEvents(shard._events, after, out shard._knownSince, shard._queue);
                         return true;
                     }
                 )

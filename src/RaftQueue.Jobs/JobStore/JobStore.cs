@@ -217,10 +217,11 @@ public sealed partial class JobStore : IDisposable
     /// Copies as many job events after a position as fit, oldest first, and returns their number. Events before
     /// <paramref name="knownSince"/> are no longer available.
     /// </summary>
-    public int CopyEvents(Span<Views.JobEvent> into, Views.EventPosition after, out Views.EventPosition knownSince)
+    /// <param name="queue">The queue of the events, or null for all.</param>
+    public int CopyEvents(Span<JobEvent> into, EventPosition after, out EventPosition knownSince, byte[]? queue = null)
     {
-        knownSince = _state.Events.KnownSince;
-        return _state.Events.CopyTo(into, after);
+        knownSince = _state.Events.IsQuietAfter(after, queue) ? after : _state.Events.KnownSince;
+        return _state.Events.CopyTo(into, after, queue);
     }
 
     /// <summary>

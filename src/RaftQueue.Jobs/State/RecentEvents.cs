@@ -15,6 +15,12 @@ internal sealed class RecentEvents(LogIndex since)
     /// </summary>
     public const int Capacity = 32_768;
 
+    private const int QueueBuckets = 2_048;
+
+    // The index of the last entry with an event of a queue, by the hash of its name. It spares a quiet queue's watchers the
+    // events of all others.
+    private readonly LogIndex[] _lastByQueue = new LogIndex[QueueBuckets];
+    private readonly EventPosition _start = EventPosition.EndOf(since);
     private JobEvent[] _ring = new JobEvent[256]; // the length is a power of two, so that indexing needs no division
     private long _first; // _first and _end delimit the buffered events, which are numbered from process startup.
     private long _end;
@@ -25,6 +31,8 @@ internal sealed class RecentEvents(LogIndex since)
     public void Add(LogIndex index, in JobId job, byte[] queue, JobState? from, JobState? to, long atMs)
     {
         int number = _end > _first && At(_end - 1).Position is var last && last.Index == index ? last.Number + 1 : 0;
+        if (number == 0 || At(_end - 1).Queue != queue)
+            LastOf(queue) = index;
         if (_end - _first == _ring.Length)
         {
             if (_ring.Length < Capacity)
@@ -37,8 +45,11 @@ internal sealed class RecentEvents(LogIndex since)
     }
 
     /// <summary>Copies as many of the events after a position as fit, oldest first, and returns their number.</summary>
-    public int CopyTo(Span<JobEvent> into, EventPosition after)
+    /// <param name="queue">The queue of the events, or empty for all.</param>
+    public int CopyTo(Span<JobEvent> into, EventPosition after, ReadOnlySpan<byte> queue = default)
     {
+        if (IsQuietAfter(after, queue))
+            return 0;
         long low = _first;
         for (long high = _end; low < high; )
         {
@@ -49,11 +60,21 @@ internal sealed class RecentEvents(LogIndex since)
                 high = middle;
         }
 
-        int count = (int)Math.Min(into.Length, _end - low);
-        for (int i = 0; i < count; i++)
-            into[i] = At(low + i);
+        int count = 0;
+        for (; low < _end && count < into.Length; low++)
+        {
+            if (queue.IsEmpty || queue.SequenceEqual(At(low).Queue))
+                into[count++] = At(low);
+        }
+
         return count;
     }
+
+    /// <summary>Returns true only if a queue has had no event after a position, which may precede the buffer.</summary>
+    public bool IsQuietAfter(EventPosition position, ReadOnlySpan<byte> queue) =>
+        !queue.IsEmpty && position >= _start && position >= EventPosition.EndOf(LastOf(queue));
+
+    private ref LogIndex LastOf(ReadOnlySpan<byte> queue) => ref _lastByQueue[Crc32C.Compute(queue) / (uint.MaxValue / QueueBuckets + 1)];
 
     private ref JobEvent At(long number) => ref _ring[number & (_ring.Length - 1)];
 

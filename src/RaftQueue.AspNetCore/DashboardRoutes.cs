@@ -41,6 +41,7 @@ internal static class DashboardRoutes
         ("v1/quotas", ["GET"]),
         ("v1/schedules", ["GET"]),
         ("v1/schedules/{resource}", ["GET", "PUT", "DELETE"]),
+        ("v1/schedules/{resource}/backfill", ["POST"]),
         ("v1/schedules/{resource}/pause", ["POST"]),
         ("v1/schedules/{resource}/resume", ["POST"]),
         ("v1/schedules/{resource}/run", ["POST"]),

@@ -92,33 +92,56 @@ export async function getAll(list) {
 /** Sends a mutating request that must not be retried automatically. */
 export const changeOnce = (method, path, body) => send(method, path, { body });
 
-/**
- * Sends a mutating request. A POST carries an idempotency key, so that it can be retried safely after a connection failure. A
- * string body is sent unchanged. If `version` is set, the change applies only if the job still has that version.
- */
-export async function change(method, path, body, version) {
-  const key =
-    method === 'POST' ? [...crypto.getRandomValues(new Uint32Array(4))].map((part) => part.toString(36)).join('-') : undefined;
-  if (method === 'POST') body ??= {};
+const newKey = () => [...crypto.getRandomValues(new Uint32Array(4))].map((part) => part.toString(36)).join('-');
+
+/** Sends a request with an idempotency key, so that it can be retried safely after a connection failure. */
+async function sendWithKey(method, path, body, condition, key) {
+  const options = { body, headers: { ...condition, 'Idempotency-Key': key } };
   try {
-    return await send(method, path, { body, key, version });
+    return await send(method, path, options);
   } catch (error) {
-    if (error.status !== 0 || !key) throw error;
-    return await send(method, path, { body, key, version });
+    if (error.status !== 0) throw error;
+    return await send(method, path, options);
   }
+}
+
+/**
+ * Sends a mutating request, and retries a POST after a connection failure. A string body is sent unchanged. If `version` is set,
+ * the change applies only if the job still has that version.
+ */
+export function change(method, path, body, version) {
+  const condition = version ? { 'If-Match': version } : {};
+  return method === 'POST'
+    ? sendWithKey(method, path, body ?? {}, condition, newKey())
+    : send(method, path, { body, headers: condition });
+}
+
+/** @typedef {(method: string, path: string, body: object, condition: Record<string, string>) => Promise<any>} RepeatableChange */
+
+/**
+ * A hook for a form's conditional request. If the user submits the same request again, for example after a timeout, it has the
+ * same idempotency key, so it neither takes effect twice nor fails because of its own first attempt.
+ *
+ * @returns {RepeatableChange}
+ */
+export function useRepeatableChange() {
+  const [keys] = useState(() => new Map());
+  return (...request) => {
+    const identity = JSON.stringify(request);
+    if (!keys.has(identity)) keys.set(identity, newKey());
+    return sendWithKey(...request, keys.get(identity));
+  };
 }
 
 /**
  * @param {string} method
  * @param {string} path
- * @param {{ body?: object | string, key?: string, version?: string, token?: string, parse?: (text: string) => any }} options
+ * @param {{ body?: object | string, headers?: Record<string, string>, token?: string, parse?: (text: string) => any }} options
  */
-async function send(method, path, { body, key, version, token, parse = JSON.parse }) {
-  const headers = { Accept: 'application/json' };
+async function send(method, path, { body, headers, token, parse = JSON.parse }) {
+  headers = { ...headers, Accept: 'application/json' };
   if (token) headers.Authorization = `Bearer ${token}`;
   if (body !== undefined) headers['Content-Type'] = 'application/json';
-  if (key) headers['Idempotency-Key'] = key;
-  if (version) headers['If-Match'] = version;
   let response, text;
   try {
     response = await fetch(`v1/${path}`, {

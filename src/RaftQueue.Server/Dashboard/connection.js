@@ -66,7 +66,7 @@ const responds = (member) =>
   });
 
 /** Whether a redirect would discard something. The field of the job filter is valid only if it has text. */
-const isInUse = () => hasDraft() || document.querySelector('dialog[open], .filter input:valid') !== null;
+const isInUse = () => hasDraft() || document.querySelector('dialog[open], .filter input:required:valid') !== null;
 
 function UnreachableBanner({ since, cluster }) {
   const [other, setOther] = useState(null);

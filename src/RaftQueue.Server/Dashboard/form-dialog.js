@@ -7,6 +7,18 @@ import { Dialog, Failure } from './parts.js';
 /** Explains why a form was not accepted. */
 export class FormError extends Error {}
 
+/** An invalid value, with the same `errors` as a validation error of the API. */
+export class FieldError extends FormError {
+  /**
+   * @param {string} pointer
+   * @param {string} detail
+   */
+  constructor(pointer, detail) {
+    super(detail);
+    this.errors = [{ pointer, detail }];
+  }
+}
+
 /**
  * Validates JSON and returns it as compact text, because parsing rounds large numbers.
  *
@@ -21,6 +33,26 @@ export function jsonOf(text) {
   return compact(text);
 }
 
+/** A hook for a form's requests. `attempt` runs one, and `error` is the reason why the last one was not accepted. */
+export function useAttempt() {
+  const [error, setError] = useState(null);
+  const [busy, setBusy] = useState(false);
+  const clearError = () => setError(null);
+  /** @param {() => Promise<unknown>} request */
+  const attempt = async (request) => {
+    clearError();
+    setBusy(true);
+    try {
+      await request();
+    } catch (problem) {
+      if (!(problem instanceof ApiError || problem instanceof FormError)) throw problem;
+      setError(problem);
+    }
+    setBusy(false);
+  };
+  return { error, busy, attempt, clearError };
+}
+
 /**
  * @param {object} props
  * @param {string} props.title
@@ -32,25 +64,18 @@ export function jsonOf(text) {
  * @param {unknown} props.children the fields
  */
 export function FormDialog({ title, text, yes, kind = 'main', submit, close, children }) {
-  const [error, setError] = useState(null);
-  const [busy, setBusy] = useState(false);
-  const send = async (event) => {
+  const { error, busy, attempt, clearError } = useAttempt();
+  const send = (event) => {
     event.preventDefault();
-    setError(null);
-    setBusy(true);
-    try {
+    return attempt(async () => {
       await submit(Object.fromEntries(new FormData(event.target)));
       close();
-    } catch (problem) {
-      if (!(problem instanceof ApiError || problem instanceof FormError)) throw problem;
-      setError(problem);
-      setBusy(false);
-    }
+    });
   };
   return html`
     <${Dialog} title=${title} close=${close}>
       <p>${text}</p>
-      <form class="fields" onSubmit=${send} onInput=${() => setError(null)}>
+      <form class="fields" onSubmit=${send} onInput=${clearError}>
         ${children}
         <${Failure} error=${error} isForm />
         <div class="buttons">

@@ -64,6 +64,9 @@ export function relative(time, now = Date.now()) {
 export const dateTime = (time, timeZone) =>
   new Date(time).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium', timeZone });
 
+/** Formats a time as "23:00", in the given time zone or else the browser's. */
+export const timeOfDay = (time, timeZone) => new Date(time).toLocaleTimeString(undefined, { timeStyle: 'short', timeZone });
+
 /** Formats two times as, for example, "Tue 02:15–02:30". */
 export const timeRange = (from, to) =>
   new Intl.DateTimeFormat(undefined, { weekday: 'short', hour: 'numeric', minute: '2-digit' }).formatRange(

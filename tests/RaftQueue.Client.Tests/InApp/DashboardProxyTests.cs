@@ -101,6 +101,25 @@ public sealed class DashboardProxyTests : IAsyncLifetime, IDisposable
         Assert.Equal("200 200 201 200 200 200", string.Join(' ', await TryAllAsync()));
     }
 
+    [Fact]
+    public async Task AScheduleIsSearchedBackfilledAndWrittenConditionally()
+    {
+        const string Monthly = """{"queue":"mail","everyMonths":1,"startAt":"2024-01-31T09:00:00Z"}""";
+        const string Range = """{"from":"2024-01-01T00:00:00Z","to":"2024-03-01T00:00:00Z"}""";
+        _access = _access with { CanEdit = true };
+        Assert.Equal(201, await StatusAsync("PUT schedules/mail-7", Monthly, ("If-None-Match", "*")));
+        Assert.Equal(412, await StatusAsync("PUT schedules/mail-7", Monthly, ("If-None-Match", "*")));
+        foreach ((string query, int found) in new[] { ("prefix=mail-&queue=mail", 1), ("prefix=mail-8", 0), ("queue=mail2", 0) })
+            Assert.Equal(found, (await _http.GetReplyAsync($"schedules?{query}")).Json["schedules"]!.AsArray().Count);
+
+        string etag = (await _http.GetReplyAsync("schedules/mail-7")).Header("ETag")!;
+        _access = _access with { CanEdit = false };
+        Assert.Equal(412, await StatusAsync("POST schedules/mail-7/backfill", Range, ("If-Match", "\"1\"")));
+        Assert.Equal(201, await StatusAsync("POST schedules/mail-7/backfill", Range, ("If-Match", etag)));
+        _access = new();
+        Assert.Equal(403, await StatusAsync("POST schedules/mail-7/backfill", Range));
+    }
+
     [Theory]
     [InlineData(false, 403)]
     [InlineData(true, 200)]

@@ -51,7 +51,7 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
             await ExpectButtonsAsync(page, "queues/billing-eu", "View jobs");
             await ExpectButtonsAsync(page, "jobs?state=dead&queue=billing-eu", "1 job", "Payload hidden", ["Add filter"]);
             await ExpectButtonsAsync(page, $"jobs/{id}", "you may not read payloads", buttons: ["Copy"]);
-            await ExpectButtonsAsync(page, "schedules", "Next 24 hours");
+            await ExpectButtonsAsync(page, "schedules", "Next 24 hours", buttons: ["Search"]);
             await cluster.PutAsync("v1/quotas/billing-*", """{"maxQueues":1000}""");
             await ExpectButtonsAsync(page, "quotas", "Pattern", awaitedRow: "billing-*");
             await ExpectButtonsAsync(page, "tokens", "requires a token with the admin role");
@@ -111,7 +111,7 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
                 "no timeout",
                 buttons: ["Complete", "Fail", "Cancel", "Copy"]
             );
-            await ExpectButtonsAsync(page, "schedules", "cannot edit", buttons: ["New schedule", "Run now", "Pause", "Delete"]);
+            await ExpectButtonsAsync(page, "schedules", "cannot edit", buttons: ["New schedule", "Search", "Run now", "Pause", "Delete"]);
             await page.GotoAsync(new Uri(cluster.Http(2), "#/jobs?queue=shop").AbsoluteUri);
             await Expect(Button(page, "Retry all")).ToBeVisibleAsync();
 

@@ -1,5 +1,7 @@
 using System.Formats.Tar;
 using System.IO.Compression;
+using System.Net;
+using System.Net.Http.Json;
 using Microsoft.Playwright;
 using static Microsoft.Playwright.Assertions;
 
@@ -37,6 +39,40 @@ public sealed class Version4Tests(Chromium chromium) : IDisposable
             await page.GetByRole(AriaRole.Button, new() { Name = "Retry jobs" }).ClickAsync();
             await Expect(page.Locator(".notice.operation"))
                 .ToContainTextAsync("1 job retried. 1 job skipped (reason not recorded).");
+        });
+    }
+
+    [Fact]
+    public async Task SchedulesAreCreatedAndEditedAfterACheckByReading()
+    {
+        await StartAsync();
+        using var http = new HttpClient { BaseAddress = new Uri($"{_node.Http}/v1/schedules/") };
+        await chromium.VisitAsync(new Uri(_node.Http), "schedules?prefix=v4-", async page =>
+        {
+            ILocator form = page.GetByRole(AriaRole.Dialog);
+            await SchedulesTests.CreateAsync(page, "v4-report");
+            await Expect(form).ToHaveCountAsync(0);
+            await SchedulesTests.CreateAsync(page, "v4-report");
+            await Expect(form.GetByLabel("Name")).ToHaveAccessibleDescriptionAsync("A schedule with this name already exists.");
+            await Expect(form).ToContainTextAsync("raftqueue cluster upgrade");
+            await Expect(form.GetByText("Monthly", new() { Exact = true }).Or(form.GetByLabel("Start"))).ToHaveCountAsync(0);
+            await SchedulesTests.PressAsync(page, "Cancel");
+            await Expect(page.GetByLabel("Backfill")).ToHaveCountAsync(0);
+
+            await SchedulesTests.EditAsync(page, "v4-report", type: "First");
+            (await http.PostAsync("v4-report/run", null)).EnsureSuccessStatusCode(); // does not change the definition
+            await SchedulesTests.PressAsync(page, "Save");
+            await Expect(form).ToHaveCountAsync(0);
+            Assert.Contains("First", await http.GetStringAsync("v4-report"), StringComparison.Ordinal);
+
+            await SchedulesTests.EditAsync(page, "v4-report", type: "Second");
+            (await http.PutAsJsonAsync("v4-report", new { cron = "0 0 2 1 *", queue = "reports" })).EnsureSuccessStatusCode();
+            await SchedulesTests.PressAsync(page, "Save");
+            await Expect(form.GetByRole(AriaRole.Alert)).ToContainTextAsync("was changed after");
+            (await http.DeleteAsync("v4-report")).EnsureSuccessStatusCode();
+            await SchedulesTests.PressAsync(page, "Save");
+            await Expect(form.GetByRole(AriaRole.Alert)).ToContainTextAsync("was deleted after");
+            Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync("v4-report")).StatusCode);
         });
     }
 

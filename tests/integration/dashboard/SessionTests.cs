@@ -111,7 +111,12 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
                 "no timeout",
                 buttons: ["Complete", "Fail", "Cancel", "Copy"]
             );
-            await ExpectButtonsAsync(page, "schedules", "cannot edit", buttons: ["New schedule", "Search", "Run now", "Pause", "Delete"]);
+            await ExpectButtonsAsync(
+                page,
+                "schedules",
+                "cannot edit",
+                buttons: ["New schedule", "Search", "Run now", "Pause", "Delete"]
+            );
             await page.GotoAsync(new Uri(cluster.Http(2), "#/jobs?queue=shop").AbsoluteUri);
             await Expect(Button(page, "Retry all")).ToBeVisibleAsync();
 

@@ -47,7 +47,8 @@ public sealed partial class SchedulesTests
     }
 
     [Fact]
-    public Task ASaveWhoseResponseWasLostDoesNotConflictWithItself() => chromium.VisitAsync(cluster.Http(1), "schedules", async page =>
+    public Task ASaveWhoseResponseWasLostDoesNotConflictWithItself() =>
+        chromium.VisitAsync(cluster.Http(1), "schedules", async page =>
         {
             await page.RouteAsync("**/v1/schedules/lost", LoseResponseAsync, new() { Times = 1 });
             await CreateAsync(page, "lost");
@@ -57,7 +58,8 @@ public sealed partial class SchedulesTests
         });
 
     [Fact]
-    public Task AMonthlyScheduleIsTypedInItsOwnZone() => chromium.VisitAsync(cluster.Http(1), "schedules?prefix=monthly", async page =>
+    public Task AMonthlyScheduleIsTypedInItsOwnZone() =>
+        chromium.VisitAsync(cluster.Http(1), "schedules?prefix=monthly", async page =>
         {
             await PressAsync(page, "New schedule");
             await Field(page, "Name").FillAsync("monthly");
@@ -67,7 +69,9 @@ public sealed partial class SchedulesTests
             await Field(page, "Start (America/New_York)").FillAsync("2036-03-09T02:30");
             await PressAsync(page, "Save");
             await Expect(Field(page, "Start (America/New_York)"))
-                .ToHaveAccessibleDescriptionAsync("2036-03-09 02:30 does not exist in America/New_York, because the clocks skip it.");
+                .ToHaveAccessibleDescriptionAsync(
+                    "2036-03-09 02:30 does not exist in America/New_York, because the clocks skip it."
+                );
 
             await Field(page, "Start (America/New_York)").FillAsync("2036-01-31T21:00");
             await Field(page, "End (America/New_York)").FillAsync("2036-11-02T01:30"); // occurs twice

@@ -47,9 +47,8 @@ public sealed partial class SchedulesTests(Chromium chromium, LocalCluster clust
             await Expect(page.GetByText("No schedules in nowhere whose name starts with z-.")).ToBeVisibleAsync();
             await page.GoBackAsync();
             await Expect(page.GetByLabel("Name starts with")).ToHaveValueAsync("<b>");
-            Assert.All(
-                lists.Where(url => url.Contains("v1/schedules", StringComparison.Ordinal)),
-                url => Assert.EndsWith("limit=50", url, StringComparison.Ordinal)
+            Assert.All(lists.Where(url => url.Contains("v1/schedules", StringComparison.Ordinal)), url =>
+                Assert.EndsWith("limit=50", url, StringComparison.Ordinal)
             );
         });
     }

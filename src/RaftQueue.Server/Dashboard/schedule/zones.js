@@ -28,7 +28,7 @@ export function isSupportedZone(timeZone) {
  * The zone in which a schedule's times are shown and typed: its own, the browser's if it has none, and UTC if the browser does
  * not support it.
  *
- * @param {{ timeZone?: string }} schedule
+ * @param {Record<string, any>} schedule
  */
 export const zoneOf = ({ timeZone = ownZone }) => (isSupportedZone(timeZone) ? timeZone : 'UTC');
 

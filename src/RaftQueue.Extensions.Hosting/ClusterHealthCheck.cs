@@ -5,8 +5,8 @@ using RaftQueue.Client;
 namespace RaftQueue.Extensions.Hosting;
 
 /// <summary>
-/// Reports healthy if a node responds and knows a leader, the client's workers are able to lease jobs, and its schedules have
-/// not failed to be stored. A stuck handler makes it fail.
+/// Reports healthy if a node responds and knows a leader, the client's workers are able to lease jobs, and its declarations
+/// have not failed to be stored. A stuck handler makes it fail.
 /// </summary>
 internal sealed class ClusterHealthCheck(IServiceProvider services, string? clientName) : IHealthCheck
 {
@@ -37,10 +37,10 @@ internal sealed class ClusterHealthCheck(IServiceProvider services, string? clie
                     $"Cannot lease jobs from queue {queue}: {error.Message}",
                     error
                 );
-            foreach (DeclaredSchedule schedule in DeclaredSchedule.Of(services, clientName))
+            foreach (DeclarationState declared in ClientDeclarations.Of(services, clientName).States)
             {
-                if (schedule.Error is { } error)
-                    return new HealthCheckResult(context.Registration.FailureStatus, schedule.Describe(error), error);
+                if (declared.Error is { } error)
+                    return new HealthCheckResult(context.Registration.FailureStatus, declared.Describe(error), error);
             }
 
             return HealthCheckResult.Healthy();

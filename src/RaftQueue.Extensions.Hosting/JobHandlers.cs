@@ -1,3 +1,4 @@
+using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using RaftQueue.Client;
 
@@ -78,6 +79,10 @@ internal sealed class JobHandlers
 
     /// <summary>The job types that have a handler.</summary>
     public IEnumerable<string> Types => _byType.Keys;
+
+    /// <summary>The limits that the handlers' payload types declare.</summary>
+    public IEnumerable<string> Limits =>
+        _registrations.SelectMany(handler => handler.Payload?.GetCustomAttribute<JobOptionsAttribute>()?.Limits ?? []);
 
     /// <summary>The types that may be leased in sequences, or null. An ordinary handler must never receive one.</summary>
     public IReadOnlyList<string>? OrderedBatchTypes =>

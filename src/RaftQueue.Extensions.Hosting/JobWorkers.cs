@@ -54,10 +54,11 @@ internal sealed class JobWorkers(
     {
         RaftQueueClient client = ClientRegistry.Resolve(services, clientName);
         FailingQueues failingQueues = services.GetRequiredKeyedService<FailingQueues>(clientName);
+        var declarations = ClientDeclarations.Of(services, clientName);
         foreach (JobHandlers handlers in JobHandlers.Of(registrations, clientName))
         {
             handlers.CheckPayloadTypes(client);
-            yield return new QueueWorker(client, handlers, services, failingQueues, logger, application.ApplicationStopping);
+            yield return new QueueWorker(client, handlers, services, failingQueues, declarations, logger, application.ApplicationStopping);
         }
     }
 }

@@ -12,6 +12,7 @@ internal sealed class QueueWorker(
     JobHandlers handlers,
     IServiceProvider services,
     FailingQueues failingQueues,
+    ClientDeclarations declarations,
     ILogger logger,
     CancellationToken hostStopping
 )
@@ -24,6 +25,7 @@ internal sealed class QueueWorker(
 
     public async Task RunAsync(CancellationToken stoppingToken, CancellationToken abortToken)
     {
+        await declarations.WaitBeforeLeasingAsync(handlers.Queue, handlers.Limits, stoppingToken).ConfigureAwait(false);
         while (!stoppingToken.IsCancellationRequested)
         {
             try
@@ -60,6 +62,8 @@ internal sealed class QueueWorker(
     {
         if (handlers.Find(running.Job.Type) is not { } handler)
             return ReleaseUnhandled(running.Job);
+        if (declarations.FindMissingLimit(running) is { } limit)
+            return JobOutcome.ReleaseUnstarted(UnknownJobs.GetReleaseDelay(running.Job), $"The {limit} was not stored yet.");
         using IDisposable? scope = logger.BeginScope(
             "Job {Queue}/{JobId}, attempt {Attempt}",
             running.Job.Queue,

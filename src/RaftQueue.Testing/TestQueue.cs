@@ -40,8 +40,8 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
             _worker = new TestWorker(Client, queues, services);
             foreach (JobHandlers handlers in queues)
                 handlers.CheckPayloadTypes(Client);
-            foreach (DeclaredSchedule schedule in DeclaredSchedule.Of(services, clientName))
-                Put(schedule);
+            foreach (DeclarationState declared in ClientDeclarations.Of(services, clientName).States)
+                Store(declared);
         }
         catch
         {
@@ -109,12 +109,12 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
     public Task<int> RunDueJobsAsync(CancellationToken cancellationToken = default) =>
         Task.Run(() => _worker.RunDueJobsAsync(MaxRuns, cancellationToken), cancellationToken);
 
-    private void Put(DeclaredSchedule declared)
+    private void Store(DeclarationState declared)
     {
-        NewSchedule schedule = declared.Create(Client);
+        Func<CancellationToken, Task> store = declared.Prepare(Client);
         try
         {
-            Task.Run(() => Client.PutScheduleAsync(declared.Name, schedule)).GetAwaiter().GetResult();
+            Task.Run(() => store(CancellationToken.None)).GetAwaiter().GetResult();
         }
         catch (RaftQueueException exception)
         {

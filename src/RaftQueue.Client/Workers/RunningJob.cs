@@ -51,6 +51,9 @@ public sealed partial class RunningJob
     /// <summary>Signaled when the job must not wait for other jobs to join its batch, because none will come.</summary>
     internal CancellationToken FlushBatch { get; init; }
 
+    /// <summary>A <see cref="System.Diagnostics.Stopwatch"/> timestamp from before the job was leased.</summary>
+    internal long LeaseRequestedAt { get; init; }
+
     /// <summary>Signaled when a shutdown cancels the handler, if that handler may then return with unfinished work.</summary>
     internal CancellationToken Aborting { get; init; }
 

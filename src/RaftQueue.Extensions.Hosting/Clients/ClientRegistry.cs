@@ -31,7 +31,7 @@ internal static class ClientRegistry
         services.TryAddKeyedSingleton<IRaftQueueClient>(clientName, (provider, _) => Resolve(provider, clientName));
         services.TryAddKeyedSingleton<IJobMessageSender>(clientName, (provider, _) => Resolve(provider, clientName));
         services.TryAddKeyedSingleton(clientName, (provider, _) => Resolve(provider, clientName).Administration);
-        return services.AddKeyedSingleton(clientName, (provider, _) => Create(provider, options(provider)));
+        return services.AddKeyedSingleton(clientName, (provider, _) => Create(provider, clientName, options(provider)));
     }
 
     /// <exception cref="InvalidOperationException">No client with this name is registered.</exception>
@@ -45,7 +45,7 @@ internal static class ClientRegistry
 
     public static bool IsReplaced(IServiceProvider services) => services.GetService<Replaced>() is not null;
 
-    private static RaftQueueClient Create(IServiceProvider services, RaftQueueClientOptions options)
+    private static RaftQueueClient Create(IServiceProvider services, string? clientName, RaftQueueClientOptions options)
     {
         // A build server has no connection string, which only matters if the application's own code sends a request.
         if (DesignTime.IsActive && options.Servers is [])
@@ -61,6 +61,8 @@ internal static class ClientRegistry
 
         ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("RaftQueue");
         var recent = new RecentMessages();
+        var middleware = MiddlewarePipeline.Of(services);
+        var declarations = ClientDeclarations.Of(services, clientName);
         return new RaftQueueClient(
             options with
             {
@@ -70,9 +72,15 @@ internal static class ClientRegistry
                     if (recent.ShouldLog(message))
                         logger.LogWarning("No node in the cluster has responded yet; still trying: {Error}", message);
                 },
-                EnqueueMiddleware = MiddlewarePipeline.Of(services).EnqueueAsync,
+                EnqueueMiddleware = declarations.States.Count == 0 ? middleware.EnqueueAsync : EnqueueWhenDeclaredAsync,
             }
         );
+
+        async Task EnqueueWhenDeclaredAsync(EnqueueContext context, Func<Task> send)
+        {
+            await declarations.WaitBeforeEnqueueAsync(context.Queue).ConfigureAwait(false);
+            await middleware.EnqueueAsync(context, send).ConfigureAwait(false);
+        }
     }
 
     /// <summary>A marker service, which means that test queues replace all clients, including those registered later.</summary>

@@ -134,6 +134,9 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
             OnLeaseRequest = TrackHealth,
             AcceptsLateSuccess = true,
         };
+        var declarations = ClientDeclarations.Of(_services, _storage.ClientName);
+        await Task.WhenAll(_options.Queues.Select(queue => declarations.WaitBeforeLeasingAsync(queue, limits: [], stop)))
+            .ConfigureAwait(false);
         _logger.LogInformation("Processing queues {Queues} with {Workers} workers", QueueNames, options.Concurrency);
         JobHandler handler = _storage.Leases.Track(_executor.ServerId, HandleAsync);
         _storage.Servers.OnStarted(options);

@@ -80,7 +80,7 @@ public sealed class ScheduleWriterTests : IDisposable
     private static HttpResponseMessage Stored() => FakeServers.Json(200, """{"name":"tick","queue":"q"}""");
 
     private static Task Writer(IHost host) =>
-        host.Services.GetServices<IHostedService>().OfType<ScheduleWriter>().Single().ExecuteTask!;
+        host.Services.GetServices<IHostedService>().OfType<DeclarationWriter>().Single().ExecuteTask!;
 
     private static async Task<string?> HealthProblemAsync(IHost host) =>
         (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["raftqueue"].Description;

@@ -56,7 +56,7 @@ internal sealed partial class JobRunner(
     /// Starts to keep the leases of one lease response. Call this on the thread that received the response, because a thread of
     /// the pool may not become available before the leases expire.
     /// </summary>
-    public JobRun[] Keep(IReadOnlyList<JobInfo> jobs)
+    public JobRun[] Keep(IReadOnlyList<JobInfo> jobs, long requestedAt = 0)
     {
         if (jobs.Any(job => job.Lease?.Token is null))
             throw new RaftQueueException("bad_reply", "The server returned a leased job without a lease.");
@@ -69,6 +69,7 @@ internal sealed partial class JobRunner(
         RunningJob ForHandler(JobInfo job) =>
             new(job, job.Lease!.Token!)
             {
+                LeaseRequestedAt = requestedAt,
                 FlushBatch = flushBatch,
                 OpenBatches = _openBatches,
                 Stopping = ended,

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace RaftQueue.Client;
 
 /// <summary>
@@ -34,6 +36,7 @@ internal sealed partial class LeaseLoop(
     private long _remaining = options.MaxJobs ?? long.MaxValue;
     private TimeSpan _wait = options.StopWhenEmpty ? TimeSpan.Zero : options.MaxWaitTime;
     private long _prefetchFrom;
+    private long _requestedAt;
 
     /// <summary>The backoff before the next lease request, or null if the last request succeeded.</summary>
     private TimeSpan? _backoff;
@@ -283,6 +286,8 @@ internal sealed partial class LeaseLoop(
         bool isRepeat = _unanswered is not null;
         string? key = _unanswered?.Key ?? client.Leases.NewLeaseKey(request);
         _unanswered = null;
+        if (!isRepeat)
+            _requestedAt = Stopwatch.GetTimestamp();
         try
         {
             LeaseReply reply = BlockingCalls.Run(() => client.Leases.FinishAndLeaseAsync(request, key, isRepeat, ended));
@@ -293,7 +298,7 @@ internal sealed partial class LeaseLoop(
                     byToken[result.Token] = result;
             }
 
-            return runner.Keep(reply.Jobs);
+            return runner.Keep(reply.Jobs, _requestedAt);
         }
         catch (RaftQueueException exception) when (key is not null && (isRepeat || exception.IsOutcomeUnknown))
         {

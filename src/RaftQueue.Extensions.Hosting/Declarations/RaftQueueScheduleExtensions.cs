@@ -30,7 +30,7 @@ public static class RaftQueueScheduleExtensions
     )
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(cron);
-        return Add(services, name, payload, cron, every: null, configure);
+        return Add(services, name, payload, new NewSchedule(Queue: "") { Cron = cron }, configure);
     }
 
     /// <summary>Declares a schedule that enqueues a job at a fixed interval of at least a second.</summary>
@@ -45,7 +45,27 @@ public static class RaftQueueScheduleExtensions
     )
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(every, TimeSpan.FromSeconds(1));
-        return Add(services, name, payload, cron: null, every, configure);
+        return Add(services, name, payload, new NewSchedule(Queue: "") { Every = every }, configure);
+    }
+
+    /// <summary>
+    /// Declares a schedule that enqueues a job every <paramref name="everyMonths"/> months, on the day and at the wall time that
+    /// <paramref name="startAt"/> has in the schedule's time zone. A shorter month uses its last day.
+    /// </summary>
+    /// <remarks>Pass a constant start, because another one changes the day. This needs cluster version 5.</remarks>
+    /// <inheritdoc cref="AddJobSchedule{T}(IServiceCollection, string, T, string, Action{JobScheduleOptions}?)"/>
+    /// <exception cref="ArgumentOutOfRangeException">The interval is less than a month.</exception>
+    public static IServiceCollection AddJobSchedule<TJob>(
+        this IServiceCollection services,
+        string name,
+        TJob payload,
+        int everyMonths,
+        DateTimeOffset startAt,
+        Action<JobScheduleOptions>? configure = null
+    )
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(everyMonths, 1);
+        return Add(services, name, payload, new NewSchedule(Queue: "") { EveryMonths = everyMonths, StartAt = startAt }, configure);
     }
 
     private static string QueueOf<TJob>(TJob payload, string? queue)
@@ -59,40 +79,31 @@ public static class RaftQueueScheduleExtensions
         IServiceCollection services,
         string name,
         TJob payload,
-        string? cron,
-        TimeSpan? every,
+        NewSchedule timing,
         Action<JobScheduleOptions>? configure
     )
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
-        var options = new JobScheduleOptions();
+        var options = new JobScheduleOptions { StartAt = timing.StartAt };
         configure?.Invoke(options);
-        if (cron is null && options is not { TimeZone: null, DayMatch: null })
-            throw new ArgumentException("TimeZone and DayMatch apply only to a cron expression.", nameof(configure));
-        string? clientName = options.ClientName;
-        var timing = new NewSchedule(QueueOf(payload, options.Queue))
+        if (timing.Cron is null && options.DayMatch is not null)
+            throw new ArgumentException("DayMatch applies only to a cron expression.", nameof(configure));
+        if (timing.Every is not null && options.TimeZone is not null)
+            throw new ArgumentException("TimeZone applies only to a cron expression or to months.", nameof(configure));
+        if (options.EndAt < options.StartAt)
+            throw new ArgumentException("EndAt must not be before StartAt.", nameof(configure));
+        timing = timing with
         {
-            Cron = cron,
-            Every = every,
+            Queue = QueueOf(payload, options.Queue),
+            StartAt = options.StartAt,
+            EndAt = options.EndAt,
             TimeZone = options.TimeZone,
             DayMatch = options.DayMatch,
             Missed = options.Missed,
             Overlap = options.Overlap,
         };
-        if (
-            services.Any(service =>
-                service.ImplementationInstance is DeclaredSchedule other && other.Name == name && other.ClientName == clientName
-            )
-        )
-            throw new InvalidOperationException($"The schedule \"{name}\" is declared twice.");
-        services.AddSingleton(
-            new DeclaredSchedule(name, clientName, client =>
-                timing with
-                {
-                    Job = client.ToJob(payload, options: null) with { Queue = null },
-                }
-            )
-        );
-        return services.AddLogging().AddHostedService<ScheduleWriter>();
+        return new DeclaredSchedule(name, options.ClientName, timing, CreateJob).AddTo(services);
+
+        NewJob CreateJob(RaftQueueClient client) => client.ToJob(payload, options: null) with { Queue = null };
     }
 }

@@ -11,6 +11,12 @@ public sealed class JobScheduleOptions
     /// <summary>The key of the client that stores the schedule, or null for the default client.</summary>
     public string? ClientName { get; set; }
 
+    /// <inheritdoc cref="NewSchedule.StartAt"/>
+    public DateTimeOffset? StartAt { get; set; }
+
+    /// <inheritdoc cref="NewSchedule.EndAt"/>
+    public DateTimeOffset? EndAt { get; set; }
+
     /// <inheritdoc cref="NewSchedule.TimeZone"/>
     public string? TimeZone { get; set; }
 

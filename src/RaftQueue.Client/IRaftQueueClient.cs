@@ -255,7 +255,18 @@ public interface IRaftQueueClient
     /// <summary>
     /// Creates or replaces a recurring schedule. If its timing is unchanged, the upcoming run times are preserved.
     /// </summary>
+    /// <exception cref="RaftQueueException">
+    /// The <see cref="NewSchedule.Condition"/> does not hold (<c>version_mismatch</c>), the schedule is invalid
+    /// (<c>invalid_request</c>), or the token lacks the <c>operate</c> role.
+    /// </exception>
     Task<ScheduleInfo> PutScheduleAsync(string name, NewSchedule schedule, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Returns a schedule, or null if it does not exist. To change it, use <see cref="ScheduleInfo.ToNewSchedule()"/>.
+    /// </summary>
+    // The default implementation keeps an application's own implementations of the interface compiling.
+    Task<ScheduleInfo?> GetScheduleAsync(string name, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType()} does not implement {nameof(GetScheduleAsync)}.");
 
     /// <summary>Deletes a schedule, but not the jobs that it created. Returns false if the schedule does not exist.</summary>
     Task<bool> DeleteScheduleAsync(string name, CancellationToken cancellationToken = default);

@@ -23,13 +23,17 @@ public sealed partial class RaftQueueClient
         schedule = schedule with { Job = schedule.Job?.For(_options.JsonSerializerOptions) };
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(schedule, ClientJson.Relaxed.NewSchedule);
         return _api.SendAsync(
-            new ApiRequest(HttpMethod.Put, SchedulePath(name)) { Body = new(body) },
+            ForSchedule(HttpMethod.Put, name, schedule.Condition) with { Body = new(body) },
             ClientJson.Default.ScheduleInfo,
             cancellationToken
         );
     }
 
     /// <inheritdoc/>
+    public Task<ScheduleInfo?> GetScheduleAsync(string name, CancellationToken cancellationToken = default) =>
+        Administration.GetScheduleAsync(name, cancellationToken);
+
+    /// <inheritdoc/>
     public Task<bool> DeleteScheduleAsync(string name, CancellationToken cancellationToken = default) =>
-        _api.DeleteAsync(SchedulePath(name), "schedule_not_found", cancellationToken);
+        Administration.DeleteScheduleAsync(name, condition: null, cancellationToken);
 }

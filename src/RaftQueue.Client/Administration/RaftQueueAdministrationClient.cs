@@ -14,7 +14,7 @@ namespace RaftQueue.Client.Administration;
 /// Every request throws a <see cref="RaftQueueException"/> if the token lacks a permission (<c>forbidden</c>), or if no server
 /// responds within <see cref="RaftQueueClientOptions.MaxRetryDuration"/>. A request may still take effect after it is cancelled.
 /// </remarks>
-public class RaftQueueAdministrationClient : IDisposable
+public partial class RaftQueueAdministrationClient : IDisposable
 {
     // Matches the server's own timeout for a checkpoint request.
     private static readonly TimeSpan CheckpointTimeout = TimeSpan.FromMinutes(10);
@@ -249,40 +249,6 @@ public class RaftQueueAdministrationClient : IDisposable
         WatchJobsOptions? options,
         CancellationToken cancellationToken = default
     ) => new EventStream(_api).WatchAsync(options?.Queue, options?.After, cancellationToken);
-
-    /// <summary>Returns all schedules, ordered by name.</summary>
-    public virtual async Task<IReadOnlyList<ScheduleInfo>> GetSchedulesAsync(CancellationToken cancellationToken = default) =>
-        await _api.PagesAsync("v1/schedules?limit=1000", cancellationToken)
-            .SelectMany(page => page.Schedules!)
-            .ToListAsync(cancellationToken)
-            .ConfigureAwait(false);
-
-    /// <summary>Returns a schedule, or null if it does not exist.</summary>
-    public virtual Task<ScheduleInfo?> GetScheduleAsync(string name, CancellationToken cancellationToken = default) =>
-        _api.FindAsync(
-            new ApiRequest(HttpMethod.Get, SchedulePath(name)),
-            "schedule_not_found",
-            ClientJson.Default.ScheduleInfo,
-            cancellationToken
-        );
-
-    /// <summary>
-    /// Pauses a schedule until <see cref="ResumeScheduleAsync"/> is called. Runs that are due while it is paused are skipped.
-    /// Returns null if the schedule does not exist.
-    /// </summary>
-    public virtual Task<ScheduleInfo?> PauseScheduleAsync(string name, CancellationToken cancellationToken = default) =>
-        _api.FindAsync(ScheduleRequest(name, "pause"), "schedule_not_found", ClientJson.Default.ScheduleInfo, cancellationToken);
-
-    /// <summary>Resumes a paused schedule. Returns null if the schedule does not exist.</summary>
-    public virtual Task<ScheduleInfo?> ResumeScheduleAsync(string name, CancellationToken cancellationToken = default) =>
-        _api.FindAsync(ScheduleRequest(name, "resume"), "schedule_not_found", ClientJson.Default.ScheduleInfo, cancellationToken);
-
-    /// <summary>
-    /// Enqueues the schedule's job immediately, even if the schedule is paused or its previous job is unfinished. Returns null if
-    /// the schedule does not exist.
-    /// </summary>
-    public virtual Task<EnqueuedJob?> RunScheduleAsync(string name, CancellationToken cancellationToken = default) =>
-        _api.FindAsync(ScheduleRequest(name, "run"), "schedule_not_found", ClientJson.Default.EnqueuedJob, cancellationToken);
 
     /// <summary>
     /// Creates or replaces a named limit, which applies to all jobs that list it in <see cref="JobSettings.Limits"/>.
@@ -562,11 +528,4 @@ public class RaftQueueAdministrationClient : IDisposable
 
     private static ApiRequest QueueRequest(string queue, string verb) =>
         new(HttpMethod.Post, $"{QueuePath(queue)}/{verb}") { IdempotencyKey = NewKey() };
-
-    /// <summary>
-    /// Creates a POST request for an action on a schedule. The request has an empty JSON body, because HttpClient automatically
-    /// retries a POST that has none.
-    /// </summary>
-    private static ApiRequest ScheduleRequest(string name, string verb) =>
-        new(HttpMethod.Post, $"{SchedulePath(name)}/{verb}") { Body = new("{}"u8.ToArray()), IdempotencyKey = NewKey() };
 }

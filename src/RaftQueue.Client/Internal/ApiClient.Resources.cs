@@ -28,11 +28,15 @@ internal sealed partial class ApiClient
     }
 
     /// <summary>Sends a DELETE request. Returns false if the resource does not exist.</summary>
-    public async Task<bool> DeleteAsync(string path, string notFound, CancellationToken cancellationToken)
+    public Task<bool> DeleteAsync(string path, string notFound, CancellationToken cancellationToken) =>
+        DeleteAsync(new ApiRequest(HttpMethod.Delete, path), notFound, cancellationToken);
+
+    /// <inheritdoc cref="DeleteAsync(string, string, CancellationToken)"/>
+    public async Task<bool> DeleteAsync(ApiRequest request, string notFound, CancellationToken cancellationToken)
     {
         try
         {
-            await SendAsync(new ApiRequest(HttpMethod.Delete, path), cancellationToken).ConfigureAwait(false);
+            await SendAsync(request, cancellationToken).ConfigureAwait(false);
             return true;
         }
         catch (RaftQueueException exception) when (exception.Code == notFound)

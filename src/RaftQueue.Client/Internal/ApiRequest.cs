@@ -18,6 +18,11 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     /// <summary>The job version that the request is conditional on, or null for any version.</summary>
     public long? IfVersion { get; init; }
 
+    public ScheduleCondition? Condition { get; init; }
+
+    /// <summary>Whether the request only asks what it would do.</summary>
+    public bool IsDryRun { get; init; }
+
     /// <summary>Whether the response is an endless stream.</summary>
     public bool IsStream { get; init; }
 
@@ -71,7 +76,7 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     public bool WasSent { get; private set; }
 
     /// <summary>Whether the request has no side effects, so that its outcome is never ambiguous.</summary>
-    public bool IsRead => Method == HttpMethod.Get;
+    public bool IsRead => Method == HttpMethod.Get || IsDryRun;
 
     /// <summary>
     /// Whether an attempt may be abandoned because its server is not ready. Long work, such as a backup, would start over.
@@ -102,6 +107,13 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     public static ApiRequest Post<T>(string path, T body, JsonTypeInfo<T> type, string? key) =>
         new(HttpMethod.Post, path) { Body = RequestBody.Serialize(body, type), IdempotencyKey = key };
 
+    /// <summary>
+    /// Creates a PUT or DELETE of a schedule. A conditional one has a key, or its retry would fail because of its own effect. An
+    /// unconditional one is idempotent, and has none, because the cluster remembers a bounded number of keys.
+    /// </summary>
+    public static ApiRequest ForSchedule(HttpMethod method, string name, ScheduleCondition? condition) =>
+        new(method, SchedulePath(name)) { Condition = condition, IdempotencyKey = condition is null ? null : NewKey() };
+
     public static ApiRequest ForLease(LeaseRequest request, string? key) =>
         new(HttpMethod.Post, "v1/leases")
         {
@@ -123,6 +135,8 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
             message.Headers.Add("Idempotency-Key", IdempotencyKey);
         if (IfVersion is { } version)
             message.Headers.IfMatch.Add(new EntityTagHeaderValue(string.Create(CultureInfo.InvariantCulture, $"\"{version}\"")));
+        if (Condition is not null)
+            message.Headers.Add(Condition.Header, Condition.Value);
         if (LastEventId is not null)
             message.Headers.Add("Last-Event-ID", LastEventId);
         if (Body is not null)

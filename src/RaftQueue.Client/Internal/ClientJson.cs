@@ -47,6 +47,8 @@ namespace RaftQueue.Client;
 [JsonSerializable(typeof(OperationReply))]
 [JsonSerializable(typeof(OperationInfo))]
 [JsonSerializable(typeof(NewSchedule))]
+[JsonSerializable(typeof(BackfillRequest))]
+[JsonSerializable(typeof(Backfill))]
 [JsonSerializable(typeof(LimitSettings))]
 [JsonSerializable(typeof(QuotaSettings))]
 [JsonSerializable(typeof(Flow))]
@@ -156,6 +158,8 @@ internal sealed record Page(
 );
 
 internal sealed record BulkRequest(JobFilter Filter, BulkAction Action, bool All, string? To, DateTimeOffset? CountedAt);
+
+internal sealed record BackfillRequest(DateTimeOffset From, DateTimeOffset To, bool DryRun);
 
 internal sealed record CountPage(long Count, DateTimeOffset CountedAt, string? Next, int? SearchedPercent);
 

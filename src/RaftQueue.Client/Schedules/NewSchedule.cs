@@ -5,7 +5,10 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace RaftQueue.Client;
 
-/// <summary>A recurring schedule, which enqueues a job at the times given by <see cref="Cron"/> or <see cref="Every"/>.</summary>
+/// <summary>
+/// A recurring schedule, which enqueues a job at the times given by one of <see cref="Cron"/>, <see cref="Every"/> and
+/// <see cref="EveryMonths"/>. A start, an end, months and a condition need cluster version 5.
+/// </summary>
 /// <param name="Queue">The queue that receives the jobs.</param>
 public sealed record NewSchedule(string Queue)
 {
@@ -16,25 +19,48 @@ public sealed record NewSchedule(string Queue)
     public string? Cron { get; init; }
 
     /// <summary>
-    /// The IANA or Windows time zone in which <see cref="Cron"/> is evaluated, such as <c>Europe/Berlin</c>. The default is UTC.
+    /// The IANA or Windows time zone of <see cref="Cron"/> or <see cref="EveryMonths"/>, such as <c>Europe/Berlin</c>. The
+    /// default is UTC.
     /// </summary>
     public string? TimeZone { get; init; }
 
     /// <summary>How the two day fields of <see cref="Cron"/> combine. The default is <see cref="DayMatch.Either"/>.</summary>
     public DayMatch? DayMatch { get; init; }
 
-    /// <summary>A fixed interval of at least one second. Cannot be combined with <see cref="Cron"/>.</summary>
+    /// <summary>A fixed interval of at least one second. It counts from <see cref="StartAt"/>, if that is set.</summary>
     [JsonPropertyName("everyMs")]
     public TimeSpan? Every { get; init; }
+
+    /// <summary>
+    /// An interval of 1 to 1,200 months. The schedule fires on the day of the month and at the wall time that
+    /// <see cref="StartAt"/> has in <see cref="TimeZone"/>. A shorter month uses its last day: 31 January, 28 February, 31 March.
+    /// </summary>
+    public int? EveryMonths { get; init; }
+
+    /// <summary>
+    /// The earliest time of an occurrence, which <see cref="EveryMonths"/> requires. Creating the schedule fires an occurrence at
+    /// this time if it is at most a minute old. Earlier ones need a backfill.
+    /// </summary>
+    public DateTimeOffset? StartAt { get; init; }
+
+    /// <summary>The time at which the schedule ends. An occurrence at exactly this time does not fire.</summary>
+    public DateTimeOffset? EndAt { get; init; }
 
     /// <summary>
     /// The job to enqueue, which must not set <see cref="NewJob.RunAt"/>. The default is a job without a payload.
     /// </summary>
     public NewJob? Job { get; init; }
 
+    /// <summary>
+    /// The default is <see cref="MissedRuns.All"/> with <see cref="EveryMonths"/>, and otherwise <see cref="MissedRuns.One"/>.
+    /// </summary>
     public MissedRuns? Missed { get; init; }
 
     public ScheduleOverlap? Overlap { get; init; }
+
+    /// <summary>If set, the schedule is only stored if this holds, such as <see cref="ScheduleCondition.IfAbsent"/>.</summary>
+    [JsonIgnore]
+    public ScheduleCondition? Condition { get; init; }
 
     /// <summary>
     /// Creates a schedule for a payload, in the queue that its type declares with <see cref="JobOptionsAttribute"/>. Add the

@@ -17,6 +17,7 @@
         - href: guides/csharp/enqueue.md
         - href: guides/csharp/handlers.md
         - href: guides/csharp/workers.md
+        - href: guides/csharp/declarations.md
         - href: guides/csharp/long-jobs.md
         - href: guides/csharp/testing.md
         - href: guides/csharp/configuration.md

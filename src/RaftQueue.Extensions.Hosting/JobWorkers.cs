@@ -58,7 +58,15 @@ internal sealed class JobWorkers(
         foreach (JobHandlers handlers in JobHandlers.Of(registrations, clientName))
         {
             handlers.CheckPayloadTypes(client);
-            yield return new QueueWorker(client, handlers, services, failingQueues, declarations, logger, application.ApplicationStopping);
+            yield return new QueueWorker(
+                client,
+                handlers,
+                services,
+                failingQueues,
+                declarations,
+                logger,
+                application.ApplicationStopping
+            );
         }
     }
 }

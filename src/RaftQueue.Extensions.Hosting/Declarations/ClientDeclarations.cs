@@ -1,24 +1,20 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using RaftQueue.Client;
 
 namespace RaftQueue.Extensions.Hosting;
 
 /// <summary>The declarations of one client. Holds back the workers, jobs and enqueues that depend on them. Thread-safe.</summary>
 internal sealed class ClientDeclarations
 {
-    /// <summary>The longest wait for a declaration that may be irrelevant, or may be waiting for the caller.</summary>
-    private static readonly TimeSpan BriefWait = TimeSpan.FromSeconds(1);
-
-    /// <summary>How long after the start enqueues wait. It outlasts a leader election.</summary>
-    private static readonly TimeSpan EnqueueWait = TimeSpan.FromSeconds(5);
+    /// <summary>How long enqueues wait before the application has started. The start may be waiting for them.</summary>
+    private static readonly TimeSpan EarlyEnqueueWait = TimeSpan.FromSeconds(1);
 
     private readonly ILogger _logger;
     private readonly RecentMessages _warnings = new();
     private readonly (DeclaredLimit Limit, DeclarationState State)[] _limits;
     private readonly Dictionary<string, (DeclaredQueue Queue, DeclarationState State)> _queues = new(StringComparer.Ordinal);
-    private readonly Lazy<Task> _earlyDeadline = new(() => Task.Delay(BriefWait));
+    private readonly Lazy<Task> _earlyDeadline = new(() => Task.Delay(EarlyEnqueueWait));
     private volatile Task? _deadline;
 
     public ClientDeclarations(IEnumerable<Declaration> declarations, ILogger logger)
@@ -41,6 +37,12 @@ internal sealed class ClientDeclarations
     /// <summary>All declarations, each after those that it <see cref="Declaration.Follows"/>.</summary>
     public IReadOnlyList<DeclarationState> States { get; }
 
+    /// <summary>The longest time for which a worker waits for limits that its queue is not known to need.</summary>
+    public TimeSpan HeadStart { get; set; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long after the start enqueues wait. It outlasts a leader election.</summary>
+    public TimeSpan EnqueueWait { get; set; } = TimeSpan.FromSeconds(5);
+
     public static ClientDeclarations Of(IServiceProvider services, string? clientName) =>
         services.GetKeyedService<ClientDeclarations>(clientName) ?? new([], NullLogger.Instance);
 
@@ -58,7 +60,7 @@ internal sealed class ClientDeclarations
         // Any producer can name any limit. FindMissingLimit catches such a job, but its release uses a permit of the rate, so the
         // limits get a head start, which is normally one round trip.
         await Task.WhenAll(_limits.Select(each => each.State).Concat(needed).Select(state => state.Answered))
-            .WaitAsync(BriefWait, stoppingToken)
+            .WaitAsync(HeadStart, stoppingToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (DeclarationState state in needed)
         {

@@ -87,7 +87,12 @@ internal sealed class DeclarationWriter(
             {
                 // An unhandled exception in a hosted service would stop the application.
                 if (recent.ShouldLog(exception.Message))
-                    logger.LogError("Cannot store the {Kind} {Name}; still trying: {Error}", kind, name, state.Explain(exception));
+                    logger.LogError(
+                        "Cannot store the {Kind} {Name}; still trying: {Error}",
+                        kind,
+                        name,
+                        state.Explain(exception)
+                    );
                 TimeSpan max = DeclarationState.IsRejection(exception) ? MaxDelayAfterRejection : MaxDelayWhileUnavailable;
                 delay = delay < max ? delay : max;
             }

@@ -27,8 +27,7 @@ internal sealed record DeclaredLimit(string Name, string? ClientName, JobLimitSe
 
     private async Task StoreAsync(RaftQueueAdministrationClient cluster, ILogger logger, CancellationToken cancellationToken)
     {
-        LimitInfo? current =
-            await cluster.GetLimitAsync(Name, cancellationToken).ConfigureAwait(false)
+        LimitInfo? current = await cluster.GetLimitAsync(Name, cancellationToken).ConfigureAwait(false)
             ?? (await cluster.GetLimitsAsync(cancellationToken).ConfigureAwait(false))
                 .Where(limit => Matches(limit.Name, Name))
                 .MaxBy(limit => (limit.Name == Name, limit.Name.Length));

@@ -65,7 +65,13 @@ public static class RaftQueueScheduleExtensions
     )
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(everyMonths, 1);
-        return Add(services, name, payload, new NewSchedule(Queue: "") { EveryMonths = everyMonths, StartAt = startAt }, configure);
+        return Add(
+            services,
+            name,
+            payload,
+            new NewSchedule(Queue: "") { EveryMonths = everyMonths, StartAt = startAt },
+            configure
+        );
     }
 
     private static string QueueOf<TJob>(TJob payload, string? queue)

@@ -1,0 +1,74 @@
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Mvc.Testing;
+using Microsoft.AspNetCore.TestHost;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
+using RaftQueue.Testing;
+using Xunit;
+
+namespace Subscriptions.Tests;
+
+/// <summary>Starts the whole service for each test, with its own queue and clock, and acts as its bank and its customers.</summary>
+public abstract class ServiceTest : IBank, IWebhookSender, IAsyncLifetime
+{
+    private readonly WebApplicationFactory<Program> _factory = new();
+
+    protected ServiceTest()
+    {
+        WebApplicationFactory<Program> app = _factory.WithWebHostBuilder(host =>
+            host.ConfigureLogging(logging => logging.ClearProviders())
+                .ConfigureTestServices(services =>
+                    services
+                        .AddSingleton<TimeProvider>(Clock)
+                        .AddSingleton<IBank>(this)
+                        .AddSingleton<IWebhookSender>(this)
+                        .AddTestQueue()
+                )
+        );
+        Http = app.CreateClient();
+        Queue = app.Services.GetRequiredService<TestQueue>();
+    }
+
+    /// <summary>Starts at 09:00 on 31 January in Berlin, which is 22:00 on 30 January in Honolulu.</summary>
+    protected FakeTimeProvider Clock { get; } = new(new DateTimeOffset(2030, 1, 31, 8, 0, 0, TimeSpan.Zero));
+
+    protected HttpClient Http { get; }
+
+    protected TestQueue Queue { get; }
+
+    /// <summary>The charged invoices, each named after its customer and the start of its period in UTC.</summary>
+    protected List<string> Invoices { get; } = [];
+
+    protected List<Webhook> Delivered { get; } = [];
+
+    /// <summary>Selects the webhooks that their receiver rejects.</summary>
+    protected Predicate<Webhook> Fails { get; set; } = _ => false;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _factory.DisposeAsync();
+
+    public Task ChargeAsync(int customer, string idempotencyKey, CancellationToken cancellationToken)
+    {
+        Invoices.Add(idempotencyKey);
+        return Task.CompletedTask;
+    }
+
+    public Task SendAsync(Webhook webhook, CancellationToken cancellationToken)
+    {
+        if (Fails(webhook))
+            throw new HttpRequestException("The customer's server is down.");
+        Delivered.Add(webhook);
+        return Task.CompletedTask;
+    }
+
+    protected Task<HttpResponseMessage> SignUpAsync(int customer, string timeZone = "Europe/Berlin") =>
+        Http.PutAsJsonAsync($"/customers/{customer}/subscription", new SignUp(timeZone));
+
+    protected Task<int> RunAfterAsync(TimeSpan time)
+    {
+        Clock.Advance(time);
+        return Queue.RunDueJobsAsync();
+    }
+}

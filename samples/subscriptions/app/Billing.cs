@@ -1,9 +1,10 @@
+using System.ComponentModel.DataAnnotations;
 using RaftQueue.Client;
 using RaftQueue.Client.Models;
 
 namespace Subscriptions;
 
-public sealed record SignUp(string TimeZone);
+public sealed record SignUp([Required] string TimeZone);
 
 public sealed record Subscription(DateTimeOffset? NextCharge, DateTimeOffset? EndsAt);
 

@@ -24,7 +24,7 @@ builder.Services.AddJobQueue("exports", new() { Concurrency = 4, UniqueBy = ["/c
 
 builder.Services.AddSingleton(TimeProvider.System);
 builder.Services.AddSingleton<IBank, Demo>().AddSingleton<IWebhookSender, Demo>();
-builder.Services.AddProblemDetails();
+builder.Services.AddProblemDetails().AddValidation();
 WebApplication app = builder.Build();
 app.UseExceptionHandler(new ExceptionHandlerOptions { StatusCodeSelector = StatusOf });
 

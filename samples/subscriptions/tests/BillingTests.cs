@@ -44,8 +44,9 @@ public sealed class BillingTests : ServiceTest
     }
 
     [Fact]
-    public async Task AnUnknownTimeZoneIsRejected()
+    public async Task AMissingOrUnknownTimeZoneIsRejected()
     {
+        Assert.Equal(HttpStatusCode.BadRequest, (await SignUpAsync(1, timeZone: null)).StatusCode);
         Assert.Equal(HttpStatusCode.BadRequest, (await SignUpAsync(1, "Europe/Atlantis")).StatusCode);
         Assert.Equal(HttpStatusCode.NotFound, (await Http.GetAsync("/customers/1/subscription")).StatusCode);
     }

@@ -63,8 +63,8 @@ public abstract class ServiceTest : IBank, IWebhookSender, IAsyncLifetime
         return Task.CompletedTask;
     }
 
-    protected Task<HttpResponseMessage> SignUpAsync(int customer, string timeZone = "Europe/Berlin") =>
-        Http.PutAsJsonAsync($"/customers/{customer}/subscription", new SignUp(timeZone));
+    protected Task<HttpResponseMessage> SignUpAsync(int customer, string? timeZone = "Europe/Berlin") =>
+        Http.PutAsJsonAsync($"/customers/{customer}/subscription", new { timeZone });
 
     protected Task<int> RunAfterAsync(TimeSpan time)
     {

@@ -66,7 +66,7 @@ internal sealed class ClientDeclarations
         {
             if (state.Stored.IsCompleted || stoppingToken.IsCancellationRequested)
                 continue;
-            _logger.LogWarning("The worker for queue {Queue} waits until the {Declaration} is stored", queue, state);
+            _logger.LogInformation("The worker for queue {Queue} waits until the {Declaration} is stored", queue, state);
             await state.Stored.WaitAsync(stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -18,7 +18,8 @@ public static class Exports
 
     /// <summary>Ids can be guessed, so the job must be an export of this customer.</summary>
     public static async Task<IResult> GetAsync(int customer, string id, IRaftQueueClient jobs) =>
-        await jobs.GetJobAsync(id) is { Queue: "exports" } job && job.Tags.Contains(Customers.KeyOf(customer))
+        await jobs.GetJobAsync(id) is { Queue: "exports" } job
+        && job.Tags.Contains(Customers.KeyOf(customer), StringComparer.Ordinal)
             ? Results.Ok(new ExportStatus(job.State.ToString(), job.Result?.To<string>()))
             : Results.NotFound();
 }

@@ -15,7 +15,7 @@ public sealed class BillingTests : ServiceTest
         // Berlin's clocks change on 31 March, and Honolulu's 28 February at 22:00 is 1 March in UTC.
         string[] berlin = ["1-20300131-080000", "1-20300228-080000", "1-20300331-070000"];
         string[] honolulu = ["2-20300131-080000", "2-20300301-080000", "2-20300331-080000"];
-        Assert.Equal([.. berlin, .. honolulu], Invoices.Order(StringComparer.Ordinal));
+        Assert.Equal([.. berlin, .. honolulu], Invoices.Order(StringComparer.Ordinal), StringComparer.Ordinal);
     }
 
     [Fact]

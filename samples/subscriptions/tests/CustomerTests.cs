@@ -32,7 +32,11 @@ public sealed class CustomerTests : ServiceTest
         Fails = _ => false;
         await RunAfterAsync(TimeSpan.FromMinutes(1));
         await RunAfterAsync(TimeSpan.FromSeconds(2));
-        Assert.Equal(["invoice.paid", "export.ready"], Delivered.Skip(1).Select(webhook => webhook.Event));
+        Assert.Equal(
+            ["invoice.paid", "export.ready"],
+            Delivered.Skip(1).Select(webhook => webhook.Event),
+            StringComparer.Ordinal
+        );
     }
 
     [Fact]
@@ -64,7 +68,8 @@ public sealed class CustomerTests : ServiceTest
         await RunAfterAsync(TimeSpan.FromDays(365));
         Assert.Equal(
             ["webhooks", "billing", "exports"],
-            Queue.Jobs.Where(job => job.State == JobState.Cancelled).Select(job => job.Queue)
+            Queue.Jobs.Where(job => job.State == JobState.Cancelled).Select(job => job.Queue),
+            StringComparer.Ordinal
         );
         Assert.Equal(["1-20300131-080000"], Invoices);
         Assert.Equal(2, Assert.Single(Delivered).Customer);

@@ -5,12 +5,11 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using RaftQueue.Testing;
-using Xunit;
 
 namespace Subscriptions.Tests;
 
 /// <summary>Starts the whole service for each test, with its own queue and clock, and acts as its bank and its customers.</summary>
-public abstract class ServiceTest : IBank, IWebhookSender, IAsyncLifetime
+public abstract class ServiceTest : IBank, IWebhookSender, IDisposable
 {
     private readonly WebApplicationFactory<Program> _factory = new();
 
@@ -45,9 +44,11 @@ public abstract class ServiceTest : IBank, IWebhookSender, IAsyncLifetime
     /// <summary>Selects the webhooks that their receiver rejects.</summary>
     protected Predicate<Webhook> Fails { get; set; } = _ => false;
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync() => await _factory.DisposeAsync();
+    public void Dispose()
+    {
+        _factory.Dispose();
+        GC.SuppressFinalize(this);
+    }
 
     public Task ChargeAsync(int customer, string idempotencyKey, CancellationToken cancellationToken)
     {

@@ -8,7 +8,7 @@ using RaftQueue.Testing;
 
 namespace Subscriptions.Tests;
 
-/// <summary>Starts the whole service for each test, with its own queue and clock, and acts as its bank and its customers.</summary>
+/// <summary>Starts the service for each test, with its own queue and clock, and acts as its bank and customers.</summary>
 public abstract class ServiceTest : IBank, IWebhookSender, IDisposable
 {
     private readonly WebApplicationFactory<Program> _factory = new();

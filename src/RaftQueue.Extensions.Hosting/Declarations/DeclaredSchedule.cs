@@ -3,7 +3,7 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Extensions.Hosting;
 
-/// <summary>A schedule from <c>AddJobSchedule</c>. The cluster keeps its pause, and its run times if the timing is equal.</summary>
+/// <summary>A schedule from <c>AddJobSchedule</c>. The cluster keeps its pause, and unchanged run times.</summary>
 /// <param name="Timing">The schedule without its job.</param>
 /// <param name="CreateJob">Serializes the payload with the client's options.</param>
 internal sealed record DeclaredSchedule(

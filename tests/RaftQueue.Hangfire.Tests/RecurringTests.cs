@@ -126,6 +126,49 @@ public sealed class RecurringTests : IAsyncLifetime
         Assert.Equal("new", _trace.ToString());
     }
 
+    [Fact]
+    public async Task AddOrUpdateKeepsAnOperatorsStartAndEnd()
+    {
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, "old"), Cron.Hourly());
+        DateTimeOffset now = _time.GetUtcNow();
+        await ChangeAsync(schedule => schedule with { StartAt = now.AddHours(1), EndAt = now.AddHours(2) });
+        for (int hour = 0; hour < 4; hour++)
+        {
+            RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, $"{hour}"), Cron.Hourly());
+            _time.Advance(TimeSpan.FromHours(1));
+            await Queue.RunDueJobsAsync();
+        }
+
+        Assert.Equal("1", _trace.ToString());
+        using IStorageConnection connection = JobStorage.Current.GetConnection();
+        Assert.True(connection.GetRecurringJobs() is [{ Cron: "0 * * * *", NextExecution: null }]);
+    }
+
+    [Fact]
+    public async Task AnOperatorsStartDoesNotFireAJobThatNeverRuns()
+    {
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, ""), Cron.Hourly());
+        await ChangeAsync(schedule => schedule with { StartAt = _time.GetUtcNow().AddHours(1) });
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, ""), Cron.Never());
+        _time.Advance(TimeSpan.FromHours(2));
+        Assert.Equal(0, await Queue.RunDueJobsAsync());
+    }
+
+    [Fact]
+    public async Task AMonthlyScheduleIsListedAndTriggeredUntilAddOrUpdateReplacesItsTiming()
+    {
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, "report"), Cron.Hourly());
+        DateTimeOffset start = _time.GetUtcNow().AddDays(1);
+        await ChangeAsync(schedule => schedule with { Cron = null, DayMatch = null, EveryMonths = 1, StartAt = start });
+        using (IStorageConnection connection = JobStorage.Current.GetConnection())
+            Assert.Equal("report", Assert.Single(connection.GetRecurringJobs()).Id);
+        RecurringJob.TriggerJob("report");
+        Assert.Equal(1, await Queue.RunDueJobsAsync());
+
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, "report"), Cron.Hourly());
+        Assert.True(await Queue.Client.GetScheduleAsync("hangfire:report") is { Cron: "0 * * * *", EveryMonths: null });
+    }
+
     [Theory]
     [InlineData(MisfireHandlingMode.Relaxed, MissedRuns.One, 1)]
     [InlineData(MisfireHandlingMode.Ignorable, MissedRuns.Skip, 1)]
@@ -319,5 +362,11 @@ public sealed class RecurringTests : IAsyncLifetime
     private sealed class FixedZone(TimeZoneInfo zone) : ITimeZoneResolver
     {
         public TimeZoneInfo GetTimeZoneById(string timeZoneId) => zone;
+    }
+
+    private async Task ChangeAsync(Func<NewSchedule, NewSchedule> change)
+    {
+        ScheduleInfo stored = (await Queue.Client.GetScheduleAsync("hangfire:report"))!;
+        await Queue.Client.PutScheduleAsync(stored.Name, change(stored.ToNewSchedule()));
     }
 }

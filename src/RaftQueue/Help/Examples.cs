@@ -132,11 +132,17 @@ internal static class Examples
             "raftqueue quotas set 'billing-*' --max-queues none",
         ],
         ["raftqueue quotas delete"] = ["raftqueue quotas delete 'billing-*'", "raftqueue quotas delete thumbnails"],
-        ["raftqueue schedules"] = ["raftqueue schedules", "raftqueue schedules --json"],
+        ["raftqueue schedules"] = ["raftqueue schedules", "raftqueue schedules --prefix billing: --queue invoices --json"],
         ["raftqueue schedules set"] =
         [
             """raftqueue schedules set report --cron "0 5 * * *" --time-zone Europe/Berlin --queue reports '{"kind":"daily"}'""",
-            "raftqueue schedules set report --every 10m",
+            "raftqueue schedules set billing:42 --every-months 1 --start-at 2030-01-31T09:00Z --queue invoices --if-absent",
+            "raftqueue schedules set billing:42 --end-at now",
+        ],
+        ["raftqueue schedules backfill"] =
+        [
+            "raftqueue schedules backfill report --from 2026-03-01T00:00 --to 2026-03-08T00:00",
+            "raftqueue schedules backfill report --from 2026-03-01T00:00Z --to now --dry-run",
         ],
         ["raftqueue schedules show"] = ["raftqueue schedules show report", "raftqueue schedules show report --json"],
         ["raftqueue schedules run"] = ["raftqueue schedules run report", "raftqueue schedules run report --json"],

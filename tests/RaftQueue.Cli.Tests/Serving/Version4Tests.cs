@@ -42,6 +42,29 @@ public sealed class Version4Tests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task SchedulesAreUpdatedAndFilteredButHaveNoEndOrCondition()
+    {
+        (await _node.CommandAsync("schedules", "set", "plan", "--cron", "@daily", "--queue", "plans")).Ok();
+        (await _node.CommandAsync("schedules", "set", "plan", "--every", "1h")).Ok();
+        Assert.Matches("\nplan +every 1h .*$", (await _node.CommandAsync("schedules", "--queue", "plans")).Ok());
+        string[] newer =
+        [
+            "set plan --end-at now",
+            "set plan --if-match *",
+            "set other --every 1h --queue plans --if-absent",
+            "delete plan --if-match 1",
+            "backfill plan --from 2025-01-01T00:00 --to now",
+        ];
+        foreach (string arguments in newer)
+            Assert.Contains("upgrade_required", (await _node.CommandAsync(["schedules", .. arguments.Split(' ')])).Error);
+
+        using var client = new RaftQueueClient(new Uri(_node.Http));
+        NewSchedule read = (await client.GetScheduleAsync("plan"))!.ToNewSchedule();
+        RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.PutScheduleAsync("plan", read));
+        Assert.Equal("upgrade_required", error.Code);
+    }
+
+    [Fact]
     public async Task StepsSurviveAReformattedOrUnconfirmedPayload()
     {
         var http = new Uri(_node.Http);

@@ -12,7 +12,7 @@ public sealed class InterfaceTests
     {
         MethodInfo[] methods = typeof(IRaftQueueClient).GetMethods();
         Assert.Empty(typeof(IRaftQueueClient).GetInterfaces());
-        Assert.InRange(methods.Length, 1, 25);
+        Assert.InRange(methods.Length, 1, 26);
         Assert.All(methods, method =>
             Assert.Equal(typeof(CancellationToken), Assert.Single(method.GetParameters(), each => each.IsOptional).ParameterType)
         );
@@ -29,6 +29,19 @@ public sealed class InterfaceTests
 
         Assert.Equal(42, await jobs.WaitForResultAsync<int>(job.Id));
         await jobs.DidNotReceive().EnqueueAsync("mail", "Ada", new() { Unique = new("bob") });
+    }
+
+    [Fact]
+    public async Task TheMethodThatReadsAScheduleIsOptionalToImplementAndCanBeMocked()
+    {
+        Assert.False(typeof(IRaftQueueClient).GetMethod(nameof(IRaftQueueClient.GetScheduleAsync))!.IsAbstract);
+        var jobs = Substitute.For<IRaftQueueClient>();
+        jobs.GetScheduleAsync("billing").Returns(new ScheduleInfo { Name = "billing", Queue = "invoices", ETag = "7" });
+
+        await jobs.PutScheduleAsync("billing", (await jobs.GetScheduleAsync("billing"))!.ToNewSchedule());
+
+        await jobs.Received()
+            .PutScheduleAsync("billing", Arg.Is<NewSchedule>(put => put.Condition == ScheduleCondition.IfMatch("7")));
     }
 
     [Theory]

@@ -1,148 +1,160 @@
 using System.CommandLine;
-using System.Globalization;
+using System.CommandLine.Parsing;
+using System.Text.Json;
 using RaftQueue.Client;
+using RaftQueue.Client.Administration;
 using RaftQueue.Client.Models;
 using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
+/// <summary>Lists schedules. Its subcommands show and change one.</summary>
 internal static class SchedulesCommand
 {
-    private static readonly Argument<string> Name = new("NAME") { Description = "The schedule's name." };
+    private const int PageSize = 1000;
+
+    public static readonly Argument<string> Name = new("NAME") { Description = "The schedule's name." };
+
+    public static readonly Option<ScheduleCondition?> IfMatch = new("--if-match")
+    {
+        Description = "Fail unless the schedule still has this ETag, which 'raftqueue schedules show' prints. * matches any.",
+        HelpName = "ETAG",
+        CustomParser = static result =>
+        {
+            string text = result.Tokens.Single().Value;
+            try
+            {
+                return text == "*" ? ScheduleCondition.IfExists : ScheduleCondition.IfMatch(text.Trim('"'));
+            }
+            catch (ArgumentException)
+            {
+                result.AddError($"\"{text}\" is not an ETag; use the one that 'raftqueue schedules show' prints.");
+                return null;
+            }
+        },
+    };
+
+    private static readonly Option<string?> Prefix = new("--prefix")
+    {
+        Description = "List only the schedules whose names begin with this text.",
+        HelpName = "TEXT",
+    };
+
+    private static readonly Option<string?> Queue = new("--queue")
+    {
+        Description = "List only the schedules of this queue.",
+        HelpName = "QUEUE",
+    };
+
+    private static readonly Option<int?> Limit = new("--limit")
+    {
+        Description = "Maximum number of schedules to list. Default: all.",
+        HelpName = "N",
+    };
 
     public static Command Build()
     {
         Command command = ClientCommand.Build(
             "schedules",
             "List the recurring schedules and their next run times.",
-            [],
-            static run => run.ShowListAsync("v1/schedules", "schedules", ClientJson.Default.ScheduleInfo, WriteTable)
+            [Prefix, Queue, Limit],
+            ListAsync
         );
         command.Add(ScheduleSetCommand.Build());
-        command.Add(ClientCommand.Build("show", "Show a schedule.", [Name], static async run =>
-            {
-                try
-                {
-                    return await run.ShowAsync(
-                        $"v1/schedules/{Uri.EscapeDataString(NameOf(run))}",
-                        ClientJson.Default.ScheduleInfo,
-                        Write
-                    );
-                }
-                catch (RaftQueueException exception) when (exception.Code == "schedule_not_found")
-                {
-                    return NotFound(run);
-                }
-            }));
-        command.Add(ClientCommand.Build("run", "Enqueue the schedule's job now.", [Name], static async run =>
-            {
-                if (await run.Client.Administration.RunScheduleAsync(NameOf(run)) is not { } job)
-                    return NotFound(run);
-                EnqueueCommand.Write(job, run.IsJson);
-                return ExitCode.Success;
-            }));
-        command.Add(
-            BuildChange("pause", "Pause a schedule, so that it creates no jobs until it is resumed.", static (client, name) =>
-                client.Administration.PauseScheduleAsync(name)
-            )
+        command.Add(ClientCommand.Build("show", "Show a schedule.", [Name], ShowAsync));
+        Add("run", "Enqueue the schedule's job now.", RunAsync);
+        command.Add(ScheduleBackfillCommand.Build());
+        Add("pause", "Pause a schedule, so that it creates no jobs until it is resumed.", static async (run, condition) =>
+            await ConfirmAsync(run, await run.Client.Administration.PauseScheduleAsync(NameOf(run), condition))
         );
-        command.Add(
-            BuildChange("resume", "Resume a paused schedule.", static (client, name) =>
-                client.Administration.ResumeScheduleAsync(name)
-            )
+        Add("resume", "Resume a paused schedule.", static async (run, condition) =>
+            await ConfirmAsync(run, await run.Client.Administration.ResumeScheduleAsync(NameOf(run), condition))
         );
-        command.Add(
-            ClientCommand.Build("delete", "Delete a schedule. The jobs that it has created are kept.", [Name], static async run =>
-                await run.Client.DeleteScheduleAsync(NameOf(run)) ? ExitCode.Success : NotFound(run)
-            )
+        Add("delete", "Delete a schedule. The jobs that it has created are kept.", static async (run, condition) =>
+            await run.Client.Administration.DeleteScheduleAsync(NameOf(run), condition) ? ExitCode.Success : NotFound(run)
         );
+        foreach (Command subcommand in command.Subcommands)
+            subcommand.Validators.Add(RejectListOptions);
         return command;
+
+        void Add(string name, string description, Func<ClientCommand, ScheduleCondition?, Task<int>> write) =>
+            command.Add(ClientCommand.Build(name, description, [Name, IfMatch], run => write(run, run.Parsed.GetValue(IfMatch))));
     }
 
-    /// <summary>
-    /// Confirms a change to a schedule by printing its name and its next run time (or that it is paused), or the whole schedule
-    /// with <c>--json</c>.
-    /// </summary>
-    public static Task<int> ConfirmAsync(ClientCommand run, ScheduleInfo schedule) =>
-        run.ConfirmAsync(
-            $"v1/schedules/{Uri.EscapeDataString(schedule.Name)}",
-            schedule,
-            ClientJson.Default.ScheduleInfo,
-            static now =>
-                Console.Out.WriteLine(
-                    now.Paused ? $"{now.Name} paused"
-                    : now.NextRuns is [var next, ..] ? $"{now.Name} runs next at {Times(next)}"
-                    : $"{now.Name} cannot advance. {now.LastError?.Detail}"
-                )
-        );
+    /// <summary>Confirms a change by printing a summary, or the whole schedule with <c>--json</c>.</summary>
+    /// <param name="schedule">The changed schedule, or null if it does not exist.</param>
+    public static async Task<int> ConfirmAsync(ClientCommand run, ScheduleInfo? schedule) =>
+        schedule is null
+            ? NotFound(run)
+            : await run.ConfirmAsync(PathOf(run), schedule, ClientJson.Default.ScheduleInfo, ScheduleText.WriteSummary);
 
-    private static Command BuildChange(
-        string name,
-        string description,
-        Func<RaftQueueClient, string, Task<ScheduleInfo?>> change
-    ) =>
-        ClientCommand.Build(name, description, [Name], async run =>
-            await change(run.Client, NameOf(run)) is { } schedule ? await ConfirmAsync(run, schedule) : NotFound(run)
-        );
+    public static string NameOf(ClientCommand run) => run.Parsed.GetValue(Name)!;
 
-    private static string NameOf(ClientCommand run) => run.Parsed.GetValue(Name)!;
+    public static int NotFound(ClientCommand run) => ExitCode.Fail($"there is no schedule {NameOf(run)}.");
 
-    private static int NotFound(ClientCommand run) => ExitCode.Fail($"there is no schedule {NameOf(run)}.");
-
-    private static void WriteTable(IReadOnlyList<ScheduleInfo> schedules)
+    /// <summary>The parser accepts the list's options before a subcommand, which would ignore them.</summary>
+    private static void RejectListOptions(CommandResult result)
     {
-        var table = new TextTable("NAME", "WHEN", "QUEUE", "NEXT (LOCAL)", "NEXT (UTC)", "");
-        foreach (ScheduleInfo schedule in schedules)
+        foreach (Option option in new Option[] { Prefix, Queue, Limit }.Where(option => result.GetResult(option) is not null))
+            result.AddError($"{option.Name} before '{result.Command.Name}' applies only to the list of schedules.");
+    }
+
+    private static string PathOf(ClientCommand run) => ApiRequest.SchedulePath(NameOf(run));
+
+    /// <summary>Prints each page when it arrives, so that memory does not grow with the number of schedules.</summary>
+    private static async Task<int> ListAsync(ClientCommand run)
+    {
+        int limit = run.Parsed.GetValue(Limit) ?? int.MaxValue;
+        if (limit < 1)
+            throw new UsageException("--limit must be at least 1.");
+        string query = new ScheduleFilter { Prefix = run.Parsed.GetValue(Prefix), Queue = run.Parsed.GetValue(Queue) }.ToQuery();
+        List<ScheduleInfo> rows = [];
+        long found = 0;
+        string path = $"v1/schedules?limit={Math.Min(limit + 1L, PageSize)}{query}";
+        await foreach (JsonElement schedule in run.ListAsync(path, "schedules"))
         {
-            string remark =
-                schedule.Paused ? "paused"
-                : schedule.LastError is { Code: "unique_conflict" } duplicate ? $"skipped a duplicate at {Utc(duplicate.At)}"
-                : schedule.LastError is { } error ? $"{error.Code} at {Utc(error.At)}"
-                : "";
-            (string local, string utc) =
-                !IsManual(schedule) && schedule.NextRuns is [var next, ..] ? (Local(next), Utc(next)) : ("", "");
-            table.Add(schedule.Name, When(schedule), schedule.Queue, local, utc, remark);
+            if (++found > limit)
+                break;
+            if (run.IsJson)
+                JsonLine.Write(schedule);
+            else
+                rows.Add(schedule.Deserialize(ClientJson.Default.ScheduleInfo)!);
+            if (rows.Count == PageSize)
+            {
+                ScheduleText.WriteTable(rows);
+                rows.Clear();
+            }
         }
 
-        table.Write("No schedules yet. Create one with 'raftqueue schedules set'.");
-    }
-
-    private static void Write(ScheduleInfo schedule)
-    {
-        Console.Out.WriteLine($"name:     {schedule.Name}{(schedule.Paused ? " (paused)" : "")}");
-        Console.Out.WriteLine($"when:     {When(schedule)}");
-        Console.Out.WriteLine($"queue:    {schedule.Queue}");
-        Colored.WriteLine(Console.Out, "job:      ", schedule.Job?.Text ?? "", color: null);
-        if (schedule.PayloadHidden)
-            Console.Out.WriteLine($"payload:  {Words.Hidden}");
-        Console.Out.WriteLine($"missed:   {schedule.Missed.ToString().ToLowerInvariant()}");
-        Console.Out.WriteLine($"overlap:  {schedule.Overlap.ToString().ToLowerInvariant()}");
-        if (schedule.LastJob is not null)
-            Console.Out.WriteLine($"last job: {schedule.LastJob}");
-        if (schedule.LastError is { } error)
-            Console.Out.WriteLine(
-                $"{(error.Code == "cannot_advance" ? "error:   " : "rejected:")} {Times(error.At)}, {error.Code}: {error.Detail}"
+        ScheduleText.WriteTable(rows);
+        if (found > limit)
+            Console.Error.WriteLine("raftqueue: more schedules match; use --limit to list more.");
+        else if (found == 0 && !run.IsJson)
+            Console.Error.WriteLine(
+                query.Length > 0 ? "No schedules match." : "No schedules yet. Create one with 'raftqueue schedules set'."
             );
-        foreach (DateTimeOffset next in IsManual(schedule) ? [] : schedule.NextRuns)
-            Console.Out.WriteLine($"next:     {Times(next)}");
+        return ExitCode.Success;
     }
 
-    /// <summary>The Hangfire package stores <c>Cron.Never()</c> as the longest interval.</summary>
-    private static bool IsManual(ScheduleInfo schedule) =>
-        schedule.Every == TimeSpan.FromDays(36_500) && schedule.Name.StartsWith("hangfire:", StringComparison.Ordinal);
+    private static async Task<int> ShowAsync(ClientCommand run)
+    {
+        try
+        {
+            return await run.ShowAsync(PathOf(run), ClientJson.Default.ScheduleInfo, ScheduleText.Write);
+        }
+        catch (RaftQueueException exception) when (exception.Code == "schedule_not_found")
+        {
+            return NotFound(run);
+        }
+    }
 
-    private static string When(ScheduleInfo schedule) =>
-        IsManual(schedule) ? "only when triggered"
-        : schedule.Every is { } every ? $"every {Durations.Text(every)}"
-        : schedule.Cron?.ReplaceLineEndings(" ").Trim()
-            + (schedule.TimeZone is null or "UTC" ? "" : $" {schedule.TimeZone}")
-            + (schedule.DayMatch == DayMatch.Both ? " (both day fields)" : "");
-
-    private static string Times(DateTimeOffset time) => $"{Local(time)} ({Utc(time)})";
-
-    private static string Local(DateTimeOffset time) =>
-        time.ToLocalTime().ToString("ddd yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
-
-    private static string Utc(DateTimeOffset time) =>
-        time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+    private static async Task<int> RunAsync(ClientCommand run, ScheduleCondition? condition)
+    {
+        if (await run.Client.Administration.RunScheduleAsync(NameOf(run), condition) is not { } job)
+            return NotFound(run);
+        EnqueueCommand.Write(job, run.IsJson);
+        if (job.Duplicate && !run.IsJson)
+            Console.Error.WriteLine($"raftqueue: no job was added, because job {job.Id} holds the schedule's unique key.");
+        return ExitCode.Success;
+    }
 }

@@ -36,6 +36,8 @@ public sealed class OpenApiTests
         ("Accepted", typeof(OperationReply)),
         ("Operation", typeof(OperationInfo)),
         ("ScheduleSpec", typeof(NewSchedule)),
+        ("BackfillRequest", typeof(BackfillRequest)),
+        ("Backfill", typeof(Backfill)),
         ("LimitSpec", typeof(LimitSettings)),
         ("QuotaSpec", typeof(QuotaSettings)),
         ("JobList", typeof(Page)),

@@ -24,6 +24,7 @@ internal sealed partial class RecurringJobs(StorageConnection connection)
 
     private readonly RaftQueueClient _client = connection.Storage.Client;
     private readonly Dictionary<string, Dictionary<string, string>?> _observed = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (DateTimeOffset? Start, DateTimeOffset? End)> _bounds = new(StringComparer.Ordinal);
 
     [GeneratedRegex("(?<=[Ll])-0+(?![0-9])", RegexOptions.None, matchTimeoutMilliseconds: Timeout.Infinite)]
     private static partial Regex ZeroOffset { get; }
@@ -49,8 +50,7 @@ internal sealed partial class RecurringJobs(StorageConnection connection)
             :
             [
                 .. Blocking
-                    .Wait(() => _client.Administration.GetSchedulesAsync())
-                    .Where(schedule => schedule.Name.StartsWith(NamePrefix, StringComparison.Ordinal))
+                    .Wait(() => _client.Administration.ListSchedulesAsync(new() { Prefix = NamePrefix }).ToListAsync().AsTask())
                     .Select(schedule => PayloadOf(schedule)?.Recurring?.Id)
                     .OfType<string>(),
             ];
@@ -62,16 +62,18 @@ internal sealed partial class RecurringJobs(StorageConnection connection)
     public Dictionary<string, string>? Read(string id)
     {
         ScheduleInfo? schedule = Blocking.Wait(() => _client.Administration.GetScheduleAsync(NameOf(id)));
+        _bounds[id] = (schedule?.StartAt, schedule?.EndAt);
         if (schedule is null || PayloadOf(schedule) is not { Recurring: { } recurring } payload)
             return _observed[id] = null;
         var fields = new Dictionary<string, string>(StringComparer.Ordinal)
         {
             ["Job"] = payload.ToInvocationData().SerializePayload(),
             ["Queue"] = recurring.Queue,
+            // Hangfire cannot express an operator's interval, and refuses to trigger a job without a valid expression.
             ["Cron"] =
                 recurring.Cron is { } original && Rewrite(original) == schedule.Cron
                     ? original
-                    : schedule.Cron ?? recurring.Never?.Cron ?? "",
+                    : schedule.Cron ?? recurring.Never?.Cron ?? Cron.Never(),
             ["TimeZoneId"] = schedule.TimeZone ?? recurring.Never?.TimeZone ?? TimeZoneInfo.Utc.Id,
             ["CreatedAt"] = JobHelper.SerializeDateTime(recurring.CreatedAt),
             ["Misfire"] = MisfireOf(schedule.Missed).ToString("D"),
@@ -94,7 +96,10 @@ internal sealed partial class RecurringJobs(StorageConnection connection)
     /// <summary>Returns the state in which a manual trigger enqueues the job.</summary>
     public EnqueuedState InitialStateOf(string id) => new(FindObserved(id)?.GetValueOrDefault("Queue"));
 
-    /// <summary>Replaces the schedule. The cluster keeps the upcoming runs if the timing is unchanged.</summary>
+    /// <summary>
+    /// Replaces the schedule, except for an operator's start and end. The cluster keeps the upcoming runs if the timing is
+    /// unchanged.
+    /// </summary>
     public void Write(string id, Dictionary<string, string> changes)
     {
         // A manual trigger changes only the record of the last run, which the cluster keeps itself.
@@ -182,6 +187,9 @@ internal sealed partial class RecurringJobs(StorageConnection connection)
         };
         var schedule = new NewSchedule(queue)
         {
+            // An interval fires at its start, which a job that never runs must not do.
+            StartAt = isNever ? null : _bounds[id].Start,
+            EndAt = _bounds[id].End,
             Missed = Enum.GetValues<MissedRuns>().Single(missed => missed != MissedRuns.Unknown && MisfireOf(missed) == misfire),
             Job = connection.Creation.Describe(job, payload) with
             {

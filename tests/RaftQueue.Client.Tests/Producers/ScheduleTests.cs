@@ -172,8 +172,8 @@ public sealed class ScheduleTests : IClassFixture<TestNode>, IDisposable
         Assert.Equal([.. names, $"z{_name}"], await NamesAsync(new() { Queue = _name }));
         Assert.Equal(names, await NamesAsync(new() { Prefix = _name, Queue = _name }));
 
-        ValueTask<string[]> NamesAsync(ScheduleFilter filter) =>
-            Admin.ListSchedulesAsync(filter).Select(schedule => schedule.Name).ToArrayAsync();
+        ValueTask<List<string>> NamesAsync(ScheduleFilter filter) =>
+            Admin.ListSchedulesAsync(filter).Select(schedule => schedule.Name).ToListAsync();
     }
 
     private static async Task AssertMismatchAsync(Task write) =>

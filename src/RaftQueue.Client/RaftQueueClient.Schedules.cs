@@ -23,7 +23,10 @@ public sealed partial class RaftQueueClient
         schedule = schedule with { Job = schedule.Job?.For(_options.JsonSerializerOptions) };
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(schedule, ClientJson.Relaxed.NewSchedule);
         return _api.SendAsync(
-            ForSchedule(HttpMethod.Put, name, schedule.Condition) with { Body = new(body) },
+            ForSchedule(HttpMethod.Put, name, schedule.Condition) with
+            {
+                Body = new(body),
+            },
             ClientJson.Default.ScheduleInfo,
             cancellationToken
         );

@@ -13,7 +13,18 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
 {
     public RequestBody? Body { get; init; }
 
-    public string? IdempotencyKey { get; init; }
+    /// <summary>HttpClient fails on other characters only while it sends, which would be taken for an unknown outcome.</summary>
+    public string? IdempotencyKey
+    {
+        get;
+        init =>
+            field = value.AsSpan().ContainsAnyExceptInRange(' ', '~')
+                ? throw new RaftQueueException("invalid_request", "An idempotency key must have only printable ASCII characters.")
+                {
+                    Status = 400,
+                }
+                : value;
+    }
 
     /// <summary>The job version that the request is conditional on, or null for any version.</summary>
     public long? IfVersion { get; init; }

@@ -43,7 +43,8 @@ internal static class Times
 
     /// <summary>Returns whether a valid timestamp ends with <c>Z</c> or an offset.</summary>
     public static bool HasOffset(string text) =>
-        DateTime.ParseExact(text, Formats, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal).Kind == DateTimeKind.Utc;
+        DateTime.ParseExact(text, Formats, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal).Kind
+        == DateTimeKind.Utc;
 
     public static string? Text(DateTimeOffset? time) =>
         time?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);

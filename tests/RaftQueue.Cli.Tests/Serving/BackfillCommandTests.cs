@@ -22,7 +22,14 @@ public sealed class BackfillCommandTests(LocalCluster cluster) : IClassFixture<L
     [InlineData("yes", "--yes", "n", false, 0, 2)]
     [InlineData("dry", "--dry-run --yes", "y", false, 0, 0)]
     [InlineData("piped", "</dev/null", "n", false, 0, 2)]
-    public async Task TheTimesAreListedAndOnlyATerminalAsks(string name, string options, string answer, bool asks, int code, int jobs)
+    public async Task TheTimesAreListedAndOnlyATerminalAsks(
+        string name,
+        string options,
+        string answer,
+        bool asks,
+        int code,
+        int jobs
+    )
     {
         await CreateAsync(name);
         Run.Result result = await PseudoTerminal.RunAsync(cluster, $"schedules backfill {name} {Range} {options}", answer);
@@ -59,7 +66,10 @@ public sealed class BackfillCommandTests(LocalCluster cluster) : IClassFixture<L
         string[] confirmed = $"{command} --if-match {preview.GetProperty("etag")}".Split(' ');
         JsonElement first = await cluster.JsonAsync(confirmed);
         Assert.Equal(first.GetRawText(), (await cluster.JsonAsync(confirmed)).GetRawText());
-        Assert.Equal("script", (await _client.GetJobAsync(first.GetProperty("jobs")[1].GetProperty("id").GetString()!))!.Schedule);
+        Assert.Equal(
+            "script",
+            (await _client.GetJobAsync(first.GetProperty("jobs")[1].GetProperty("id").GetString()!))!.Schedule
+        );
         Assert.Equal(2, await cluster.CountAsync("script", "ready"));
     }
 

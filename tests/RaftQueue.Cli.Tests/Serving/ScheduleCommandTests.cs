@@ -27,7 +27,7 @@ public sealed class ScheduleCommandTests(LocalCluster cluster) : IClassFixture<L
             await OutputAsync("show sub")
         );
         Assert.Matches(
-            $@"\nsub +every month Europe/Berlin +invoices +2020-01-31T08:00:00Z +\S+Z +{etag} +ended$",
+            $@"\nsub +every month Europe/Berlin +invoices +2020-01-31 +\S+ +{etag} +ended$",
             await OutputAsync("--prefix sub")
         );
 
@@ -119,7 +119,14 @@ public sealed class ScheduleCommandTests(LocalCluster cluster) : IClassFixture<L
     [Fact]
     public async Task ARunSaysThatItsJobWasADuplicate()
     {
-        await _client.PutScheduleAsync("once", new("once") { Cron = "@yearly", Job = new() { Unique = new("key") } });
+        await _client.PutScheduleAsync(
+            "once",
+            new("once")
+            {
+                Cron = "@yearly",
+                Job = new() { Unique = new("key") },
+            }
+        );
         string id = await OutputAsync("run once");
         Run.Result again = await RunAsync("run once");
         Assert.Equal($"{id} duplicate", again.Ok());
@@ -131,9 +138,9 @@ public sealed class ScheduleCommandTests(LocalCluster cluster) : IClassFixture<L
     public async Task TheListHasEveryPageOfAPrefixOrAQueue()
     {
         string[] names = [.. Enumerable.Range(0, 1002).Select(i => $"page:{i:D4}")];
-        await Task.WhenAll(names.Select(name =>
-            _client.PutScheduleAsync(name, new(name == names[^1] ? "rare" : "common") { Cron = "@yearly" })
-        ));
+        await Task.WhenAll(
+            names.Select(name => _client.PutScheduleAsync(name, new(name == names[^1] ? "rare" : "common") { Cron = "@yearly" }))
+        );
         await OutputAsync("set pager --cron @yearly --queue rare");
 
         string[] lines = (await RunAsync("--prefix page:")).Lines;
@@ -147,7 +154,8 @@ public sealed class ScheduleCommandTests(LocalCluster cluster) : IClassFixture<L
         Assert.Contains("No schedules match", (await RunAsync("--prefix nobody")).Error, StringComparison.Ordinal);
     }
 
-    private static IEnumerable<DateTimeOffset> Times(params string[] texts) => texts.Select(text => Commands.Times.Parse(text)!.Value);
+    private static IEnumerable<DateTimeOffset> Times(params string[] texts) =>
+        texts.Select(text => Commands.Times.Parse(text)!.Value);
 
     private async Task<IEnumerable<string>> NamesAsync(string filter) =>
         (await RunAsync($"{filter} --json")).Lines.Select(line => JsonElement.Parse(line).GetProperty("name").GetString()!);

@@ -36,7 +36,15 @@ public sealed class InterfaceTests
     {
         Assert.False(typeof(IRaftQueueClient).GetMethod(nameof(IRaftQueueClient.GetScheduleAsync))!.IsAbstract);
         var jobs = Substitute.For<IRaftQueueClient>();
-        jobs.GetScheduleAsync("billing").Returns(new ScheduleInfo { Name = "billing", Queue = "invoices", ETag = "7" });
+        jobs.GetScheduleAsync("billing")
+            .Returns(
+                new ScheduleInfo
+                {
+                    Name = "billing",
+                    Queue = "invoices",
+                    ETag = "7",
+                }
+            );
 
         await jobs.PutScheduleAsync("billing", (await jobs.GetScheduleAsync("billing"))!.ToNewSchedule());
 

@@ -85,7 +85,12 @@ public sealed class ScheduleTests : IClassFixture<TestNode>, IDisposable
     [Fact]
     public void AHiddenPayloadCanOnlyBeReplaced()
     {
-        var hidden = new ScheduleInfo { Name = "n", Queue = "q", PayloadHidden = true };
+        var hidden = new ScheduleInfo
+        {
+            Name = "n",
+            Queue = "q",
+            PayloadHidden = true,
+        };
         Assert.Throws<InvalidOperationException>(hidden.ToNewSchedule);
         Assert.Equal("bill", hidden.ToNewSchedule(new() { Type = "bill" }).Job!.Type);
     }
@@ -190,7 +195,10 @@ public sealed class ScheduleTests : IClassFixture<TestNode>, IDisposable
 
         public ConcurrentQueue<string?> Keys { get; } = new();
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             HttpResponseMessage response = await base.SendAsync(request, cancellationToken);
             if (request.Method == HttpMethod.Get)

@@ -78,7 +78,9 @@ internal static class ScheduleBackfillCommand
             return SchedulesCommand.NotFound(run);
         if (run.IsJson)
         {
-            JsonLine.Write(new JsonObject { ["jobs"] = new JsonArray([.. backfill.Jobs.Select(JsonOf)]), ["etag"] = backfill.ETag });
+            JsonLine.Write(
+                new JsonObject { ["jobs"] = new JsonArray([.. backfill.Jobs.Select(JsonOf)]), ["etag"] = backfill.ETag }
+            );
             return ExitCode.Success;
         }
 

@@ -121,7 +121,10 @@ internal static class ScheduleSetCommand
                 return await SetAsync(run, asked, acceptsAnyVersion);
             }
             catch (RaftQueueException exception)
-                when (exception is { Code: "version_mismatch", IsOutcomeUnknown: false } && acceptsAnyVersion && attempt < MaxAttempts)
+                when (exception is { Code: "version_mismatch", IsOutcomeUnknown: false }
+                    && acceptsAnyVersion
+                    && attempt < MaxAttempts
+                )
             {
                 // Someone changed the schedule after it was read, so the options are merged into their version.
             }

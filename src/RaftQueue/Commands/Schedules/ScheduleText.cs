@@ -10,7 +10,7 @@ internal static class ScheduleText
 {
     public static void WriteTable(IEnumerable<ScheduleInfo> schedules)
     {
-        var table = new TextTable("NAME", "WHEN", "QUEUE", "NEXT (LOCAL)", "NEXT (UTC)", "START", "END", "ETAG", "");
+        var table = new TextTable("NAME", "WHEN", "QUEUE", "NEXT (LOCAL)", "NEXT (UTC)", "START (UTC)", "END (UTC)", "ETAG", "");
         foreach (ScheduleInfo schedule in schedules)
         {
             string? error = schedule switch
@@ -27,8 +27,8 @@ internal static class ScheduleText
                 schedule.Queue,
                 local,
                 utc,
-                schedule.StartAt is { } start ? Utc(start) : "",
-                schedule.EndAt is { } end ? Utc(end) : "",
+                Day(schedule.StartAt),
+                Day(schedule.EndAt),
                 schedule.ETag ?? "",
                 string.Join(", ", new[] { StateOf(schedule), error }.OfType<string>())
             );
@@ -99,6 +99,9 @@ internal static class ScheduleText
         }
         + (schedule.TimeZone is null or "UTC" ? "" : $" {schedule.TimeZone}")
         + (schedule.DayMatch == DayMatch.Both ? " (both day fields)" : "");
+
+    private static string Day(DateTimeOffset? time) =>
+        time?.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture) ?? "";
 
     private static string Local(DateTimeOffset time) =>
         time.ToLocalTime().ToString("ddd yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);

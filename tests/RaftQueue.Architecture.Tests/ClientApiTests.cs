@@ -39,7 +39,7 @@ public sealed class ClientApiTests
         Assert.All(Requests(typeof(RaftQueueAdministrationClient)), method =>
             Assert.Equal(
                 method.GetParameters().Any(parameter => parameter.Name == "options"),
-                method.IsDefined(typeof(OverloadResolutionPriorityAttribute))
+                method.GetCustomAttribute<OverloadResolutionPriorityAttribute>()?.Priority > 0
             )
         );
 

@@ -17,6 +17,7 @@ public sealed class SizeTests
     {
         ["RaftQueue.Checkers.Model.JobModel"] = 4600,
         ["RaftQueue.Checkers.Tests.CheckerTests"] = 731,
+        ["RaftQueue.Client.Administration.RaftQueueAdministrationClient"] = 656,
         ["RaftQueue.Client.RaftQueueClient"] = 1000,
         ["RaftQueue.Consensus.RaftNode"] = 726,
         ["RaftQueue.Jobs.Enqueues"] = 643,

@@ -228,9 +228,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         return TryFirstOf(next, out entry);
     }
 
-    /// <summary>
-    /// Copies the smallest entries greater than <paramref name="after"/>, as many as fit, and returns their number.
-    /// </summary>
+    /// <summary>Copies the smallest entries above <paramref name="after"/>, as many as fit, and returns their number.</summary>
     public int CopyAfter(in TreeEntry after, Span<TreeEntry> into)
     {
         TreeKey key = TreeKey.From(after);
@@ -357,11 +355,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         {
             using PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read);
             TreeNode leaf = new(handle);
-            int start = leaf.CountBelow(first, ref _hints);
-            if (max - counted <= leaf.Count - start && leaf.Key(start + max - counted - 1).IsLessThan(bound))
-                return max;
             int below = leaf.CountBelow(bound, ref _hints);
-            counted += below - start;
+            counted += below - leaf.CountBelow(first, ref _hints);
             page = below < leaf.Count ? 0 : leaf.Next;
         }
 

@@ -140,6 +140,7 @@ internal static class RaftQueueCommand
         };
         HelpPage.Install(root);
         QueueNames.Install(root);
+        MisplacedInput.Install(root);
         return root;
     }
 }

@@ -75,7 +75,7 @@ public sealed class ScheduleCommandTests(LocalCluster cluster) : IClassFixture<L
     [InlineData("set bad --end-at now", "bad is a new schedule")]
     [InlineData("delete bad --if-match=", "is not an ETag")]
     [InlineData("--prefix=", "prefix")]
-    [InlineData("--queue other set bad --every 1h --queue q", "applies only to the list")]
+    [InlineData("--queue other set bad --every 1h --queue q", "would be ignored")]
     [InlineData("--limit 0", "at least 1")]
     public async Task AMistakeIsAUsageErrorAndStoresNothing(string arguments, string expected)
     {

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Parsing;
 using System.Text.Json;
 using RaftQueue.Client;
 using RaftQueue.Client.Administration;
@@ -73,8 +72,6 @@ internal static class SchedulesCommand
         Add("delete", "Delete a schedule. The jobs that it has created are kept.", static async (run, condition) =>
             await run.Client.Administration.DeleteScheduleAsync(NameOf(run), condition) ? ExitCode.Success : NotFound(run)
         );
-        foreach (Command subcommand in command.Subcommands)
-            subcommand.Validators.Add(RejectListOptions);
         return command;
 
         void Add(string name, string description, Func<ClientCommand, ScheduleCondition?, Task<int>> write) =>
@@ -91,13 +88,6 @@ internal static class SchedulesCommand
     public static string NameOf(ClientCommand run) => run.Parsed.GetValue(Name)!;
 
     public static int NotFound(ClientCommand run) => ExitCode.Fail($"there is no schedule {NameOf(run)}.");
-
-    /// <summary>The parser accepts the list's options before a subcommand, which would ignore them.</summary>
-    private static void RejectListOptions(CommandResult result)
-    {
-        foreach (Option option in new Option[] { Prefix, Queue, Limit }.Where(option => result.GetResult(option) is not null))
-            result.AddError($"{option.Name} before '{result.Command.Name}' applies only to the list of schedules.");
-    }
 
     private static string PathOf(ClientCommand run) => ApiRequest.SchedulePath(NameOf(run));
 

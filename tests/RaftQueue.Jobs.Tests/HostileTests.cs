@@ -11,6 +11,13 @@ public sealed class HostileTests
 {
     private const ulong Seed = 20240607;
 
+    private static readonly PlainSchedule Bounded = new()
+    {
+        EveryMonths = 1,
+        StartAtMs = 1_000_000,
+        EndAtMs = 1_005_000,
+    };
+
     [Fact]
     [Trait("Category", "Long")]
     public void GarbageBodiesAreInvalidCommandsAndChangeNoJob()
@@ -112,6 +119,50 @@ public sealed class HostileTests
                 CommandType.ValidTokens,
                 AccessBodies.Valid(9_000, [.. Enumerable.Range(1, JobLimits.MaxSecrets + 1).Select(i => (ulong)i)])
             ),
+        ];
+        Assert.All(invalid, command => Assert.Equal(ResultCode.InvalidCommand, shard.RunAs(null, command.Type, command.Body)));
+    }
+
+    [Fact]
+    public void ScheduleCommandsWithValuesOutOfRangeAreInvalid()
+    {
+        using var shard = new Shard();
+        shard.Run(CommandType.PutSchedule, Bodies.PutSchedule("s", Bounded));
+        long tag = shard.Replica.Schedule("s").Tag!.Value;
+        PlainSchedule[] schedules =
+        [
+            Bounded with
+            {
+                StartAtMs = null,
+            },
+            Bounded with
+            {
+                EveryMs = 1_000,
+            },
+            Bounded with
+            {
+                Cron = "0 0 1 * *",
+            },
+            .. new[] { 0, ScheduleSpec.MaxEveryMonths + 1 }.Select(months => Bounded with { EveryMonths = months }),
+            .. new[] { 0, JobLimits.MaxTimeMs + 1 }.SelectMany(time =>
+                new[] { Bounded with { StartAtMs = time }, Bounded with { EndAtMs = time } }
+            ),
+        ];
+        long[][] times =
+        [
+            [],
+            [0],
+            [2, 2],
+            [2, 1],
+            [JobLimits.MaxTimeMs + 1],
+            [.. Enumerable.Range(1, JobLimits.MaxBackfillJobs + 1)],
+        ];
+        (CommandType Type, byte[] Body)[] invalid =
+        [
+            .. schedules.Select(each => (CommandType.PutSchedule, Bodies.PutSchedule("s", each))),
+            .. times.Select(each => (CommandType.BackfillSchedule, Bodies.Backfill("s", tag, each))),
+            (CommandType.MovedSchedule, NameBodies.MovedSchedule("s", Bounded, [1], [1L << 48])),
+            (CommandType.MovedSchedule, NameBodies.MovedSchedule("s", Bounded, [1], [tag, 2, JobLimits.MaxTimeMs + 1])),
         ];
         Assert.All(invalid, command => Assert.Equal(ResultCode.InvalidCommand, shard.RunAs(null, command.Type, command.Body)));
     }
@@ -219,6 +270,10 @@ public sealed class HostileTests
                 )
             ),
             (CommandType.PutSchedule, Bodies.PutSchedule("s", new PlainSchedule { EveryMs = 1000, TimeZone = "UTC" })),
+            (CommandType.PutSchedule, Bodies.PutSchedule("s", Bounded, (8, 1), ScheduleCondition.Absent)),
+            (CommandType.BackfillSchedule, Bodies.Backfill("s", ScheduleCondition.TagOf(default, 1), [1, 1_000], (9, 1))),
+            (CommandType.MovedSchedule, NameBodies.MovedSchedule("s", Bounded, [1_000_100], [1L << 47, 1_000_200, 1_000_300])),
+            (CommandType.PauseSchedule, Bodies.Schedule("s", condition: ScheduleCondition.Exists)),
             (CommandType.PauseSchedule, Bodies.Schedule("s")),
             (CommandType.ResumeSchedule, Bodies.Schedule("s")),
             (CommandType.RunSchedule, Bodies.Schedule("s", (5, 1))),

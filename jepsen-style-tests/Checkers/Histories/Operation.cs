@@ -161,13 +161,24 @@ public sealed class Operation
 
     public long? IfVersion { get; init; }
 
-    /// <summary>For calls on a recurring schedule: the schedule's name. <c>EveryMs</c> is the period that a PUT sets.</summary>
+    /// <summary>For calls on a recurring schedule: the schedule's name.</summary>
     public string? Schedule { get; init; }
 
     /// <summary>The payload of every job that a schedule creates.</summary>
     public const string ScheduledPayload = "1";
 
-    public long? EveryMs { get; init; }
+    /// <summary>For a PUT of a schedule: its timing.</summary>
+    public RequestedTiming? Timing { get; set; }
+
+    /// <summary>For writes of a schedule: the condition. A backfill always has an entity tag.</summary>
+    public ScheduleCondition Condition { get; set; }
+
+    /// <summary>For a backfill: the period, which includes its beginning and excludes its end.</summary>
+    [JsonIgnore]
+    public (long FromMs, long ToMs) Period { get; set; }
+
+    /// <summary>The schedule in the response, if there is one.</summary>
+    public SeenSchedule? SeenSchedule { get; set; }
 
     /// <summary>For bulk changes: the action. <c>Filter</c> selects the jobs.</summary>
     public BulkAction Action { get; init; }
@@ -387,7 +398,9 @@ public sealed class Operation
             Action = Action,
             Filter = Filter,
             Schedule = Schedule,
-            EveryMs = EveryMs,
+            Timing = Timing,
+            Condition = Condition,
+            Period = Period,
             Worker = Worker,
             SpansShards = SpansShards,
         };

@@ -40,6 +40,7 @@ public enum OperationKind
     PauseSchedule,
     ResumeSchedule,
     RunSchedule,
+    BackfillSchedule,
 
     /// <summary>Reports the outcome of an external job.</summary>
     Complete,

@@ -20,7 +20,7 @@ public static class LossChecker
                     .Jobs.Select(job => (job.Payload, operation))
                     .Concat(operation.NewPayload is { } payload ? [(payload, operation)] : [])
                     // Also accept the payload that recurring schedules use.
-                    .Concat(operation.EveryMs is null ? [] : [(Operation.ScheduledPayload, operation)])
+                    .Concat(operation.Timing is null ? [] : [(Operation.ScheduledPayload, operation)])
                     .Concat(operation.FollowUps.Select(followUp => (followUp.PayloadText, operation)))
             )
             .ToLookup(pair => pair.Item1, pair => pair.operation, StringComparer.Ordinal);

@@ -262,11 +262,11 @@ internal sealed partial class ClientRequests(
             or OperationKind.Lease
             or OperationKind.Purge
             or OperationKind.Redrive
-            or OperationKind.RunSchedule
             or OperationKind.Pause
             or OperationKind.Resume
             or OperationKind.DeleteQueue
             or OperationKind.PutLimit:
+            case var _ when call.Schedule is not null:
                 return null;
             default:
                 return TakeGrant() is { } grant && grant.Job.Shard == call.Shard ? OnLeases(call.Kind, [grant], key) : null;
@@ -465,8 +465,7 @@ internal sealed partial class ClientRequests(
         IReadOnlyList<Operation>? rows = null,
         ModelItem? item = null,
         long waitMs = 0,
-        string? schedule = null,
-        long? everyMs = null
+        string? schedule = null
     ) =>
         new()
         {
@@ -495,7 +494,6 @@ internal sealed partial class ClientRequests(
             Stale = stale,
             WaitMs = waitMs,
             Schedule = schedule,
-            EveryMs = everyMs,
         };
 
     private static ReadConsistency Consistency(Operation operation) =>

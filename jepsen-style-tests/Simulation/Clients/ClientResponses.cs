@@ -68,6 +68,12 @@ internal static class ClientResponses
                 operation.Status = extended.Status;
                 operation.ExpiresAtMs = extended.ExpiresAtMs;
                 break;
+            case OperationKind.PutSchedule or OperationKind.PauseSchedule or OperationKind.ResumeSchedule:
+                bool isPut = operation.Kind == OperationKind.PutSchedule;
+                Require.Readable(!isPut || (body.TryReadRecordHeader(2, out _) && body.TryReadBool(out _)));
+                Require.Readable(ScheduleView.TryRead(ref body, out ScheduleView schedule));
+                operation.SeenSchedule = SeenSchedule.Of(schedule);
+                break;
             case OperationKind.Cancel
             or OperationKind.Retry
             or OperationKind.Change
@@ -157,6 +163,7 @@ internal static class ClientResponses
             OperationKind.PauseSchedule => CommandType.PauseSchedule,
             OperationKind.ResumeSchedule => CommandType.ResumeSchedule,
             OperationKind.RunSchedule => CommandType.RunSchedule,
+            OperationKind.BackfillSchedule => CommandType.BackfillSchedule,
             _ => CommandType.None,
         };
 

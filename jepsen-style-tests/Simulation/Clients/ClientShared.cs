@@ -28,6 +28,9 @@ internal sealed class ClientShared(TokenClient? tokens = null)
 
     public KnownLongJobs LongJobs { get; } = new();
 
+    /// <summary>The last PUT of each schedule that was confirmed. Another may have replaced it since.</summary>
+    public Dictionary<string, Operation> SchedulePuts { get; } = [];
+
     /// <summary>Every lease request that carried outcomes, for the coverage counts.</summary>
     public List<FinishingLease> FinishingLeases { get; } = [];
 
@@ -65,6 +68,8 @@ internal sealed class ClientShared(TokenClient? tokens = null)
             _operations.Add(accepted);
         if (operation is { Kind: OperationKind.Change, IsOk: true, Job: { } changed, NewPayload: { } payload })
             _replaced[changed] = payload;
+        if (operation is { Kind: OperationKind.PutSchedule, IsOk: true })
+            SchedulePuts[operation.Schedule!] = operation;
         if (operation is { Kind: OperationKind.ListQueues, Limit: > 0 } && operation.Names.Count == operation.Limit)
             _listings.Enqueue(operation);
         if (operation is { Kind: OperationKind.Read, Found: { } found, Job: { } seen })

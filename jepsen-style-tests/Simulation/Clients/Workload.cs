@@ -46,7 +46,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     private const long OrderedWorkOneIn = 3;
 
     /// <summary>The average interval between a client's schedule changes, long enough for schedules to fire in between.</summary>
-    private const long SchedulingMs = 8_000;
+    private const long SchedulingMs = 3_000;
 
     /// <summary>
     /// After starting a purge, redrive or bulk change, a client takes this many steps quickly so that they interleave with the

@@ -35,7 +35,9 @@ internal static class CallText
             $"{(call.Queues.Count > 0 ? string.Join(' ', call.Queues) : call.Queue)}"
         );
         Add(call.Shard.Value > 0, $"in shard {call.Shard}");
-        Add(call.Schedule is not null, $"schedule {call.Schedule} {(call.EveryMs is null ? "" : $"every {call.EveryMs} ms")}");
+        Add(call.Schedule is not null, $"schedule {call.Schedule} {call.Timing}");
+        Add(!call.Condition.IsNone, $"condition {call.Condition.Value}");
+        Add(call.Period != default, $"period {call.Period}");
         Add(call.Filter is not null, $"{call.Action} of {call.Filter}");
         string moreJobs = call.Jobs.Count > MaxJobs ? $" and {call.Jobs.Count - MaxJobs} more" : "";
         Add(call.Jobs.Count > 0, $"{string.Join(", ", call.Jobs.Take(MaxJobs).Select(Job))}{moreJobs}");

@@ -79,18 +79,6 @@ internal sealed partial class SeedEnd(
         }
     }
 
-    /// <summary>Deletes all schedules, so that they create no more jobs.</summary>
-    public void DeleteSchedules()
-    {
-        foreach (string name in workload.HasSchedules ? Workload.Schedules : [])
-        {
-            SimulatedNode node = cluster.AwaitLeader(ShardOf(Workload.ScheduledQueue).Value);
-            Operation delete = New(node, OperationKind.DeleteSchedule, Workload.ScheduledQueue, schedule: name);
-            Complete(node, delete, ClientRequests.BodyOf(delete));
-            Require.That(delete.End == OperationEnd.Applied, $"P11: {delete}");
-        }
-    }
-
     /// <summary>
     /// Limits the queue to the given number of jobs and makes further enqueues wait; null removes the limit. Returns false if the
     /// queue cannot be created.

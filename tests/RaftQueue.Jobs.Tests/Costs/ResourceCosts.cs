@@ -39,6 +39,9 @@ internal static class ResourceCosts
         new(CommandType.PauseSchedule, "1 MB", OnSchedule),
         new(CommandType.ResumeSchedule, "1 MB", OnSchedule),
         new(CommandType.RunSchedule, "1 MB of members, 64 pointers", OnSchedule),
+        new(CommandType.BackfillSchedule, "1,000 jobs of 16 MB with the largest defaults", s => Backfill(s, 1_000, 5_500)),
+        new(CommandType.BackfillSchedule, "16 jobs of 1 MB", s => Backfill(s, 16, 1_000_000)),
+        new(CommandType.BackfillSchedule, "1 MB of members, 64 pointers", s => BackfillOnce(s)),
         new(CommandType.ScheduleTimes, "16 due runs of 1 MB, 64 pointers", DueTimes),
         new(CommandType.PutLimit, "80,000 limits in use", s => s.After(UseLimits, Bodies.PutLimit("n*", s_limit))),
         new(CommandType.LimitChanged, "80,000 limits in use", s => s.After(UseLimits, NameBodies.LimitChanged("n*", s_limit))),
@@ -71,6 +74,27 @@ internal static class ResourceCosts
         s.DeriveKeys().Run(CommandType.PutSchedule, Bodies.PutSchedule("s", s_schedule));
 
     private static byte[] OnSchedule(CostScenario s) => s.After(AddSchedule, Bodies.Schedule("s"));
+
+    private static byte[] Backfill(CostScenario s, int jobs, int payloadBytes)
+    {
+        SetDefaults(s);
+        var job = new PlainJob
+        {
+            Payload = new string('x', payloadBytes),
+            Bytes = true,
+            Key = "k",
+            Until = UniqueUntil.Window,
+        };
+        s.Run(CommandType.PutSchedule, Bodies.PutSchedule("s", s_schedule with { Job = job }));
+        return Bodies.Backfill("s", s.Shard.Replica.Schedule("s").Tag!.Value, s.Many(jobs, i => i + 1L));
+    }
+
+    /// <summary>A derived key allows only one job.</summary>
+    private static byte[] BackfillOnce(CostScenario s)
+    {
+        AddSchedule(s);
+        return Bodies.Backfill("s", s.Shard.Replica.Schedule("s").Tag!.Value, [1]);
+    }
 
     private static byte[] DueTimes(CostScenario s)
     {

@@ -24,6 +24,13 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
         NotFailedSince = 3,
     };
 
+    private static readonly PlainSchedule Bounded = new()
+    {
+        EveryMonths = 1,
+        StartAtMs = 1,
+        EndAtMs = JobLimits.MaxTimeMs,
+    };
+
     private static readonly (int, int) s_key = (1, 1);
     private static readonly string[] s_rows = ["/3/0"];
     private static readonly ModelFollowUp[] s_followUps = [new(Other, Rich), new(Other, new PlainJob { Priority = 3 })];
@@ -119,6 +126,19 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
             CommandType.Bulk => [new(Bodies.Bulk(BulkAction.Delete, FilterOfVersion5))],
             CommandType.Settings => [new(Bodies.Settings(Settings with { IsDefaultKeepDeadSet = true }))],
             CommandType.Pause => [new(Bodies.Operation(Stuck)) { ResultLists = ["/3/1/9"] }],
+            CommandType.PutSchedule =>
+            [
+                new(Bodies.PutSchedule("t", Bounded, s_key, ScheduleCondition.Absent)) { ResultLists = ["/3/1/5"] },
+            ],
+            CommandType.DeleteSchedule => [new(Bodies.Schedule("s", condition: ScheduleCondition.Exists))],
+            CommandType.BackfillSchedule =>
+            [
+                new(Bodies.Backfill("s", state.Shard.Replica.Schedule("s").Tag!.Value, [1, 2], s_key), "/3")
+                {
+                    ResultLists = ["/3/1"],
+                },
+            ],
+            CommandType.MovedSchedule => [new(NameBodies.MovedSchedule("t", Bounded, [5], [1L << 47, 6, 7]), "/1/5")],
             CommandType.DeadLetter =>
             [
                 new(Bodies.DeadLetter(Other, Rich with { Schedule = "s", ScheduledForMs = 5 }, s_key), "/1/4"),

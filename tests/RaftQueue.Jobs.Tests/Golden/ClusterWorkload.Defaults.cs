@@ -24,6 +24,7 @@ internal sealed partial class ClusterWorkload
         ShareStoredResults();
         RequireQueues();
         SelectByFailure();
+        BoundSchedules();
     }
 
     private void Kill(string queue, int count) =>

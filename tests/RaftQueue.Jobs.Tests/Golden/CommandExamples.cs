@@ -103,6 +103,29 @@ internal static class CommandExamples
             (CommandType.Bulk, [Bodies.Bulk(BulkAction.Cancel, new() { NotFailedSince = 3 })]),
             (CommandType.PutQueue, [Bodies.PutQueue("q", false, new SettingsPatch { Limits = [("onDead", "hold")] }.Write)]),
             (CommandType.Settings, [Bodies.Settings(new ReplicatedSettings { Shards = 2, IsDefaultKeepDeadSet = true })]),
+            (CommandType.PutSchedule, [Bodies.PutSchedule("name", new() { EveryMs = 1000, EndAtMs = 2 })]),
+            (
+                CommandType.PutSchedule,
+                [
+                    Bodies.PutSchedule(
+                        "name",
+                        new()
+                        {
+                            EveryMonths = 3,
+                            StartAtMs = 1,
+                            EndAtMs = 2,
+                        },
+                        Key,
+                        ScheduleCondition.Absent
+                    ),
+                ]
+            ),
+            (CommandType.DeleteSchedule, [Bodies.Schedule("name", Key, new(ScheduleCondition.TagOf(Id.Shard, Id.Sequence)))]),
+            (CommandType.PauseSchedule, [Bodies.Schedule("name", condition: ScheduleCondition.Exists)]),
+            (
+                CommandType.BackfillSchedule,
+                [Bodies.Backfill("name", 1L << 47, [1]), Bodies.Backfill("name", 1L << 47, [1, 2], Key)]
+            ),
         ];
 
     private static (CommandType Type, byte[][] Bodies)[] OfVersion4() =>

@@ -15,6 +15,7 @@ public sealed class GoldenGenerator
     private const int ModelRuns = 20;
     private const int ContentionRuns = 6;
     private const int DefaultsRuns = 8;
+    private const int ScheduleRuns = 8;
     private const int UpgradedModelRuns = 2;
     private const int StepsPerModelRun = 250;
 
@@ -35,6 +36,7 @@ public sealed class GoldenGenerator
         List<List<byte[]>> logs = [.. cluster.Logs];
         logs.AddRange(Enumerable.Range(0, ModelRuns).Select(seed => RecordModelRun(StepsOf(seed), version, version)));
         logs.AddRange(Enumerable.Range(0, DefaultsRuns).Select(seed => RecordModelRun(DefaultsStepsOf(seed), version, version)));
+        logs.AddRange(Enumerable.Range(0, ScheduleRuns).Select(seed => RecordModelRun(ScheduleStepsOf(seed), version, version)));
         logs.AddRange(Enumerable.Range(0, ContentionRuns).Select(seed => RecordContention(seed, version)));
         if (version > ClusterVersions.Oldest)
         {
@@ -45,7 +47,8 @@ public sealed class GoldenGenerator
             foreach (int seed in Enumerable.Range(ModelRuns, UpgradedModelRuns))
                 logs.AddRange(
                     RecordModelRun(StepsOf(seed), previous, version),
-                    RecordModelRun(DefaultsStepsOf(seed), previous, version)
+                    RecordModelRun(DefaultsStepsOf(seed), previous, version),
+                    RecordModelRun(ScheduleStepsOf(seed), previous, version)
                 );
         }
 
@@ -56,6 +59,8 @@ public sealed class GoldenGenerator
     }
 
     private static List<RawStep> DefaultsStepsOf(int seed) => DefaultsModelTests.StepsOf(seed, StepsPerModelRun);
+
+    private static List<RawStep> ScheduleStepsOf(int seed) => ScheduleModelTests.StepsOf(seed, StepsPerModelRun);
 
     private static List<RawStep> StepsOf(int seed)
     {

@@ -39,6 +39,8 @@ internal sealed class RecordedCluster(byte version) : IDisposable
 
     public JobStore StoreOf(int shard) => _replicas[shard].Store;
 
+    public ScheduleView Schedule(int shard, string name) => _replicas[shard].Schedule(name);
+
     /// <summary>Applies an entry, and returns the encoded results of the commands from <see cref="Replica.Local"/>.</summary>
     public List<byte[]> Apply(int shard, params IReadOnlyList<Command> commands)
     {

@@ -49,7 +49,7 @@ public sealed partial class ModelRun
             Assert.Equal(_model.Queue(name) is { } queue ? _model.TextOf(queue) : null, _local.Queue(name));
         foreach (OperationId id in _operations)
             Assert.Equal(_model.Operation(id.Number)?.ToString(), _local.Operation(id));
-        Assert.Equal(_model.Schedules.Select(schedule => schedule.ToString()), _local.Schedules());
+        Assert.Equal(_model.Schedules.Select(_model.TextOf), _local.Schedules());
         CompareAccess();
         CompareQuotas();
         CompareNextDue();

@@ -12,19 +12,27 @@ public sealed partial class ModelRun
 
     private void ChangeName(string name, Choices choices)
     {
-        PlainSchedule schedule = ScheduleOf(choices);
+        PlainSchedule schedule = NextDefinition(name, choices);
         if (choices.OneIn(3))
         {
             long[] times = [.. Enumerable.Range(0, 1 + choices.Below(4)).Select(i => _now + (i * 300))];
+            long[] later = _model.Gates.HasScheduleConditions
+                ? [ScheduleCondition.TagOf(new(1), _number), times[^1] + 500, times[^1] + 2_500]
+                : [];
+            later = [.. later.Take(choices.Of(0, 1, 3))];
             var moved = new ModelSchedule
             {
                 Name = name,
+                Tag = later.FirstOrDefault(),
+                Gap = later is [_, var from, var through] ? (from, through) : null,
                 Spec = schedule,
                 KnownThrough = times[^1],
                 LastInOtherShard = 5,
             };
             moved.Times.AddRange(times);
-            Add(CommandType.MovedSchedule, NameBodies.MovedSchedule(name, schedule, times), () => _model.MovedSchedule(moved));
+            Add(CommandType.MovedSchedule, NameBodies.MovedSchedule(name, schedule, times, later), () =>
+                _model.MovedSchedule(moved)
+            );
             return;
         }
 
@@ -50,10 +58,11 @@ public sealed partial class ModelRun
             schedule = schedule with { Queue = "f" }; // a queue of the other shard
         if (schedule.Queue == "f" && _pending.Count > 0)
             Flush();
-        if (schedule.Queue == "f" && !_model.Schedules.Any(one => one.Name == name))
+        if (schedule.Queue == "f" && Known(name) is null)
             return;
-        Add(CommandType.PutSchedule, CommandEnvelope.WithClaim(Bodies.PutSchedule(name, schedule), claim), () =>
-            _model.RejectSuperseded(claim) ?? _model.PutSchedule(name, schedule, claim)
+        ((int, int)? key, ScheduleCondition condition) = (Key(choices, 71), ConditionOn(name, choices));
+        Add(CommandType.PutSchedule, CommandEnvelope.WithClaim(Bodies.PutSchedule(name, schedule, key, condition), claim), () =>
+            _model.RejectSuperseded(claim) ?? _model.PutSchedule(name, schedule, claim, key, condition)
         );
     }
 

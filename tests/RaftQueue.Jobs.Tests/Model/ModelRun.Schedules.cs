@@ -10,41 +10,106 @@ namespace RaftQueue.Jobs.Tests.Model;
 /// </summary>
 public sealed partial class ModelRun
 {
+    /// <summary>A verb that selects the steps of this file.</summary>
+    public const int ScheduleVerb = 20;
+
     private const long LongOutageMs = 65_000;
 
     private static readonly string[] ScheduleNames = ["s", "t"];
 
+    /// <summary>Every entity tag that a step has seen, most of which are outdated.</summary>
+    private readonly List<long> _scheduleTags = [];
+
     private void Schedule(Choices choices)
     {
         string name = choices.Of(ScheduleNames);
-        switch (choices.Below(12))
+        ScheduleCondition condition = ConditionOn(name, choices);
+        switch (choices.Below(16))
         {
-            case 0 or 1 or 2:
-                PlainSchedule schedule = ScheduleOf(choices);
-                schedule = schedule with { Job = schedule.Job with { IsExternal = choices.OneIn(6) } };
-                Add(CommandType.PutSchedule, Bodies.PutSchedule(name, schedule), () => _model.PutSchedule(name, schedule));
-                break;
-            case 3:
-                bool pauses = choices.OneIn(2);
-                (int, int)? pauseKey = Key(choices, pauses ? 23 : 25);
-                Add(pauses ? CommandType.PauseSchedule : CommandType.ResumeSchedule, Bodies.Schedule(name, pauseKey), () =>
-                    _model.Pause(name, pauses, pauseKey)
+            case 0 or 1 or 2 or 3:
+                PlainSchedule schedule = NextDefinition(name, choices);
+                (int, int)? putKey = Key(choices, 71);
+                Add(CommandType.PutSchedule, Bodies.PutSchedule(name, schedule, putKey, condition), () =>
+                    _model.PutSchedule(name, schedule, key: putKey, condition: condition)
                 );
                 break;
             case 4:
+                bool pauses = choices.OneIn(2);
+                (int, int)? pauseKey = Key(choices, pauses ? 23 : 25);
+                CommandType type = pauses ? CommandType.PauseSchedule : CommandType.ResumeSchedule;
+                Add(type, Bodies.Schedule(name, pauseKey, condition), () => _model.Pause(name, pauses, pauseKey, condition));
+                break;
+            case 5:
                 (int, int)? key = Key(choices, 27);
-                Add(CommandType.RunSchedule, Bodies.Schedule(name, key), () => _model.RunSchedule(name, key));
+                Add(CommandType.RunSchedule, Bodies.Schedule(name, key, condition), () =>
+                    _model.RunSchedule(name, key, condition)
+                );
                 break;
-            case 5 when choices.OneIn(3):
-                Add(CommandType.DeleteSchedule, Bodies.Schedule(name), () => _model.DeleteSchedule(name));
+            case 6 when choices.OneIn(3):
+                (int, int)? deleteKey = Key(choices, 73);
+                Add(CommandType.DeleteSchedule, Bodies.Schedule(name, deleteKey, condition), () =>
+                    _model.DeleteSchedule(name, deleteKey, condition)
+                );
                 break;
-            case 6 or 7:
+            case 7 or 8:
                 ChangeName(name, choices);
+                break;
+            case 9 or 10 when _model.Gates.HasBackfill:
+                Backfill(name, choices);
                 break;
             default:
                 ProposeTimes(name, choices);
                 break;
         }
+    }
+
+    private ModelSchedule? Known(string name) => _model.Schedules.FirstOrDefault(schedule => schedule.Name == name);
+
+    private long SomeTag(string name, Choices choices)
+    {
+        _scheduleTags.Add(Known(name)?.Tag ?? ScheduleCondition.Never.Value);
+        return _scheduleTags[choices.OneIn(4) ? choices.Below(_scheduleTags.Count) : ^1];
+    }
+
+    private ScheduleCondition ConditionOn(string name, Choices choices)
+    {
+        var tag = new ScheduleCondition(SomeTag(name, choices));
+        return choices.OneIn(4) ? choices.Of(tag, tag, ScheduleCondition.Absent, ScheduleCondition.Exists) : default;
+    }
+
+    /// <summary>Returns a new definition, or the present one with at most one change.</summary>
+    private PlainSchedule NextDefinition(string name, Choices choices)
+    {
+        long? SomeEnd() => _model.Gates.HasScheduleBounds ? _now + choices.Of<long?>(null, -9_000, 0, 300, 2_000, 50_000) : null;
+        if (Known(name)?.Spec is { } known && !choices.OneIn(4))
+            return choices.Below(6) switch
+            {
+                0 => known,
+                1 or 2 => known with { TimeZone = known.TimeZone is null ? "Asia/Tokyo" : null },
+                _ => known with { EndAtMs = SomeEnd() },
+            };
+        PlainSchedule schedule = ScheduleOf(choices);
+        schedule = schedule with { Job = schedule.Job with { IsExternal = choices.OneIn(6) } };
+        if (choices.OneIn(8))
+            schedule = schedule with { Job = schedule.Job with { Payload = $"\"{new string('x', 17_000)}\"" } };
+        if (!_model.Gates.HasScheduleBounds || choices.OneIn(3))
+            return schedule;
+        schedule = schedule with { StartAtMs = _now + choices.Of(-60_001, -60_000, 0, 1), EndAtMs = SomeEnd() };
+        return choices.OneIn(3) ? schedule with { Cron = null, EveryMs = null, EveryMonths = 1 } : schedule;
+    }
+
+    private void Backfill(string name, Choices choices)
+    {
+        Flush();
+        // Only a backfill that is too large has many jobs, because they are slow to compare.
+        bool isTooLarge = Known(name)?.Spec.Job.Payload?.Length > 1_000 && choices.OneIn(2);
+        int count = isTooLarge ? JobLimits.MaxBackfillJobs : choices.Of(1, 2, 3, 7);
+        long stepMs = isTooLarge ? 1 : choices.Of(300, 2_000, 15_000);
+        long lastMs = _now - choices.Of(1, 200, 20_000);
+        long[] times = [.. Enumerable.Range(1 - count, count).Select(i => lastMs + (i * stepMs))];
+        long tag = SomeTag(name, choices);
+        (int, int)? key = Key(choices, 75);
+        Add(CommandType.BackfillSchedule, Bodies.Backfill(name, tag, times, key), () => _model.Backfill(name, tag, times, key));
     }
 
     private static PlainSchedule ScheduleOf(Choices choices) => ScheduleOf(choices, choices.OneIn(3) ? "0 5 * * *" : null);
@@ -73,12 +138,14 @@ public sealed partial class ModelRun
 
     private void ProposeTimes(string name, Choices choices)
     {
-        if (_model.Schedules.FirstOrDefault(schedule => schedule.Name == name) is not { } known)
+        if (Known(name) is not { } known)
             return;
         ulong number = known.Number - (choices.OneIn(8) ? 1u : 0u);
         long after = known.KnownThrough - (choices.OneIn(8) ? 1 : 0);
-        long step = choices.Of(1, 300, 2000, 15_000);
-        long[] times = [.. Enumerable.Range(1, choices.Below(17)).Select(i => after + (i * step))];
+        bool isMonthly = known.Spec.EveryMs is null && !choices.OneIn(3);
+        long step = isMonthly ? choices.Of(26, 27, 31, 31) * DayMs : choices.Of(1, 300, 2000, 15_000);
+        long first = after + (isMonthly && known.Times.Count == 0 ? choices.Of(300, 5 * DayMs, 6 * DayMs) : step);
+        long[] times = [.. Enumerable.Range(0, choices.Below(17)).Select(i => first + (i * step))];
         Add(CommandType.ScheduleTimes, Bodies.ScheduleTimes(name, number, after, times), () =>
         {
             _model.AddOccurrences(name, number, after, times);

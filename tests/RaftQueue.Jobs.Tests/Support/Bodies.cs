@@ -238,14 +238,19 @@ public static class Bodies
                 PutQueueCommand.Write(writer, default, Encoding.UTF8.GetBytes(queue), replaceAll, Command.Encode(settings))
         );
 
-    public static byte[] PutSchedule(string name, PlainSchedule schedule) =>
-        Command.Encode((in MessagePackWriter writer) => schedule.Write(writer, Encoding.UTF8.GetBytes(name)));
+    public static byte[] PutSchedule(
+        string name,
+        PlainSchedule schedule,
+        (int Key, int Body)? idempotency = null,
+        ScheduleCondition condition = default
+    ) => Command.Encode((in writer) => schedule.Write(writer, Utf8(name), Envelope(idempotency), condition));
 
     /// <summary>Encodes the body of a command that deletes, pauses, resumes or runs a schedule.</summary>
-    public static byte[] Schedule(string name, (int Key, int Body)? idempotency = null) =>
-        Command.Encode(
-            (in MessagePackWriter writer) => ScheduleCommand.Write(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(name))
-        );
+    public static byte[] Schedule(string name, (int Key, int Body)? idempotency = null, ScheduleCondition condition = default) =>
+        Command.Encode((in writer) => ScheduleCommand.Write(writer, Envelope(idempotency), Utf8(name), condition));
+
+    public static byte[] Backfill(string name, long tag, long[] times, (int Key, int Body)? idempotency = null) =>
+        Command.Encode((in writer) => BackfillCommand.Write(writer, Envelope(idempotency), Utf8(name), tag, times));
 
     public static byte[] ScheduleTimes(string name, ulong number, long after, params long[] times) =>
         Command.Encode(

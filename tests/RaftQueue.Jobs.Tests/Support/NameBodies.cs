@@ -14,13 +14,17 @@ internal static class NameBodies
 
     /// <summary>Encodes a schedule whose last job has the sequence number 5 in shard 1.</summary>
     public static byte[] MovedSchedule(string name, PlainSchedule schedule, params long[] times) =>
+        MovedSchedule(name, schedule, times, []);
+
+    /// <param name="later">The fields after the last job's shard: the tag, and the bounds of a period without runs.</param>
+    public static byte[] MovedSchedule(string name, PlainSchedule schedule, long[] times, long[] later) =>
         UnknownFields.Pack(
             null,
             Command.Encode(
                 (in MessagePackWriter writer) =>
                 {
                     Assert.True(PutScheduleCommand.TryRead(Bodies.PutSchedule(name, schedule), out PutScheduleCommand put));
-                    writer.WriteArrayHeader(11);
+                    writer.WriteArrayHeader(11 + later.Length);
                     writer.WriteString(put.Name);
                     writer.WriteInt64(1);
                     writer.WriteRaw(put.EncodedSpec);
@@ -34,6 +38,8 @@ internal static class NameBodies
                     writer.WriteNil();
                     writer.WriteInt64((byte)ResultCode.Ok);
                     writer.WriteInt64(1);
+                    foreach (long field in later)
+                        writer.WriteInt64(field);
                 }
             )
         );

@@ -144,6 +144,14 @@ public sealed class Replica : IDisposable
         return schedules;
     }
 
+    public ScheduleView Schedule(string name)
+    {
+        byte[] utf8 = System.Text.Encoding.UTF8.GetBytes(name);
+        var reader = new MessagePackReader(Command.Encode((in writer) => Assert.True(Store.TryWriteSchedule(utf8, writer))));
+        Assert.True(ScheduleView.TryRead(ref reader, out ScheduleView view));
+        return view;
+    }
+
     /// <summary>Returns the purge, redrive or bulk change as text, or null if it does not exist.</summary>
     public string? Operation(OperationId id)
     {

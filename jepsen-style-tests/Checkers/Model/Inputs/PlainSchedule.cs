@@ -12,28 +12,58 @@ public sealed record PlainSchedule
     public string? TimeZone { get; init; }
     public DayMatch DayMatch { get; init; }
     public long? EveryMs { get; init; }
+    public int? EveryMonths { get; init; }
+    public long? StartAtMs { get; init; }
+    public long? EndAtMs { get; init; }
     public MissedChoice Missed { get; init; }
     public bool SkipsOverlap { get; init; }
     public string Queue { get; init; } = "a";
     public PlainJob Job { get; init; } = new();
 
-    public void Write(in MessagePackWriter writer, ReadOnlySpan<byte> name)
+    /// <summary>The encoding from which this schedule was read, if any. It has details that the simple types omit.</summary>
+    internal byte[]? Source { get; init; }
+
+    public void Write(
+        in MessagePackWriter writer,
+        ReadOnlySpan<byte> name,
+        in CommandEnvelope envelope = default,
+        ScheduleCondition condition = default
+    ) => PutScheduleCommand.Write(writer, envelope, name, ToSpec(), condition);
+
+    internal static byte[] Encode(scoped in ScheduleSpec spec)
+    {
+        using var encoded = new PooledBuffer();
+        spec.Write(new MessagePackWriter(encoded));
+        return encoded.WrittenSpan.ToArray();
+    }
+
+    internal bool IsSameDefinition(PlainSchedule other) =>
+        (Source ?? Encode(ToSpec())).SequenceEqual(other.Source ?? Encode(other.ToSpec()));
+
+    /// <summary>Returns whether both have the same occurrences, given the same zone and end.</summary>
+    internal bool HasSamePattern(PlainSchedule other) =>
+        (Cron, DayMatch, EveryMs, EveryMonths, StartAtMs)
+        == (other.Cron, other.DayMatch, other.EveryMs, other.EveryMonths, other.StartAtMs);
+
+    private ScheduleSpec ToSpec()
     {
         using var enqueue = new PooledBuffer();
         var body = new MessagePackWriter(enqueue);
         EnqueueCommand.WriteStart(body, default, Encoding.UTF8.GetBytes(Queue), single: true, jobCount: 1);
         Job.Write(body);
-        var spec = new ScheduleSpec
+        return new ScheduleSpec
         {
             Cron = Encoding.UTF8.GetBytes(Cron ?? ""),
             TimeZone = Encoding.UTF8.GetBytes(TimeZone ?? ""),
             DayMatch = DayMatch,
             EveryMs = EveryMs,
+            EveryMonths = EveryMonths,
+            StartAtMs = StartAtMs,
+            EndAtMs = EndAtMs,
             Missed = Missed,
             SkipsOverlap = SkipsOverlap,
             Job = "{}"u8,
-            Enqueue = enqueue.WrittenSpan,
+            Enqueue = enqueue.WrittenSpan.ToArray(),
         };
-        PutScheduleCommand.Write(writer, default, name, spec);
     }
 }

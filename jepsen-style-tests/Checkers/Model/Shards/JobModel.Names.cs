@@ -36,12 +36,17 @@ public sealed partial class JobModel
         return Accept(null, "");
     }
 
-    /// <summary>Inserts a schedule from another shard, which gets a new number.</summary>
+    /// <summary>Inserts a schedule from another shard, which gets a new number and keeps its tag.</summary>
     public string MovedSchedule(ModelSchedule schedule)
     {
         ArgumentNullException.ThrowIfNull(schedule);
-        DeleteSchedule(schedule.Name);
+        Last = new ModelEffect();
+        RemoveSchedule(schedule.Name);
         schedule.Number = ++_sequence;
+        if (schedule.Tag == 0 || !Gates.HasScheduleConditions)
+            schedule.Tag = ScheduleCondition.TagOf(Shard, schedule.Number);
+        else
+            Coverage.Add("schedules that arrived with a tag");
         _schedules.Add(schedule.Name, schedule);
         if (Queue(schedule.Spec.Queue) is null && HasRoomForQueue)
             AddQueue(schedule.Spec.Queue);
@@ -64,14 +69,16 @@ public sealed partial class JobModel
         }
     }
 
-    private string MoveSchedule(ModelSchedule schedule, PlainSchedule spec, bool sameTimes, NameClaim claim)
+    /// <summary>Sends a schedule to the shard of its new queue, and returns it as text.</summary>
+    private string MoveSchedule(ModelSchedule schedule, PlainSchedule spec, NameClaim claim)
     {
-        long[] times = sameTimes ? [.. schedule.Times] : [];
-        DeleteSchedule(schedule.Name);
-        schedule.Spec = spec;
-        schedule.Times.AddRange(times);
-        schedule.KnownThrough = sameTimes ? schedule.KnownThrough : Now;
+        StopTimer(schedule);
+        string queue = schedule.Spec.Queue;
+        Redefine(schedule, spec);
+        _schedules.Remove(schedule.Name);
+        StopNaming(queue);
         PassOn(claim, ShardOf(spec.Queue));
-        return Accept(null, Rows([$"{false} {schedule}"]));
+        Coverage.Add("schedules that left for another shard");
+        return TextOf(schedule);
     }
 }

@@ -8,7 +8,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>Decodes log commands and applies them to the reference model.</summary>
-internal static class CommandText
+internal static partial class CommandText
 {
     /// <summary>Applies a command and returns the model's response as text.</summary>
     public static string Run(JobModel model, in CommandFrame frame)
@@ -103,9 +103,12 @@ internal static class CommandText
                 return model.PutLimit(Text(limit.Name), limit.Limit, KeyOf(limit.Envelope), limit.Envelope.Claim);
             case CommandType.ClaimName or CommandType.MovedSchedule or CommandType.LimitChanged:
                 return OnName(model, type, frame.Body);
-            case CommandType.PutSchedule:
-                return PutSchedule(model, frame.Body);
-            case CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule or CommandType.RunSchedule:
+            case CommandType.PutSchedule
+            or CommandType.DeleteSchedule
+            or CommandType.PauseSchedule
+            or CommandType.ResumeSchedule
+            or CommandType.RunSchedule
+            or CommandType.BackfillSchedule:
                 return OnSchedule(model, type, frame.Body);
             case CommandType.DeadLetter
             or CommandType.MovedJob
@@ -164,17 +167,6 @@ internal static class CommandText
 
         Require.Readable(BulkCommand.TryRead(body, out BulkCommand bulk));
         return model.Bulk(bulk.Action, ModelFilter.Of(bulk.Filter), KeyOf(bulk.Envelope), ViewText.Text(bulk.To));
-    }
-
-    private static string OnSchedule(JobModel model, CommandType type, ReadOnlySpan<byte> body)
-    {
-        Require.Readable(ScheduleCommand.TryRead(body, out ScheduleCommand schedule));
-        string name = Text(schedule.Name);
-        if (type == CommandType.DeleteSchedule)
-            return model.DeleteSchedule(name);
-        return type == CommandType.RunSchedule
-            ? model.RunSchedule(name, KeyOf(schedule.Envelope))
-            : model.Pause(name, type == CommandType.PauseSchedule, KeyOf(schedule.Envelope));
     }
 
     /// <summary>Applies a message that the leader of another shard delivered.</summary>
@@ -316,29 +308,6 @@ internal static class CommandText
         return model.Await(command.Shard, jobs, KeyOf(command.Envelope), command.Mode);
     }
 
-    private static string PutSchedule(JobModel model, ReadOnlySpan<byte> body)
-    {
-        Require.Readable(PutScheduleCommand.TryRead(body, out PutScheduleCommand command));
-        return model.PutSchedule(Text(command.Name), Plain(command.Spec), command.Envelope.Claim);
-    }
-
-    private static PlainSchedule Plain(scoped in ScheduleSpec spec)
-    {
-        Require.Readable(EnqueueCommand.TryRead(spec.Enqueue, out EnqueueCommand enqueue));
-        Require.Readable(JobSpec.TryRead(ref enqueue.Jobs, out JobSpec job));
-        return new PlainSchedule
-        {
-            Cron = ViewText.Text(spec.Cron),
-            TimeZone = ViewText.Text(spec.TimeZone),
-            DayMatch = spec.DayMatch,
-            EveryMs = spec.EveryMs,
-            Missed = spec.Missed,
-            SkipsOverlap = spec.SkipsOverlap,
-            Queue = Text(enqueue.Queue),
-            Job = Plain(job),
-        };
-    }
-
     private static string OnName(JobModel model, CommandType type, ReadOnlySpan<byte> body)
     {
         if (type == CommandType.ClaimName)
@@ -354,35 +323,7 @@ internal static class CommandText
             return model.LimitChanged(Text(limit.Name), limit.Limit);
         }
 
-        var reader = new MessagePackReader(content);
-        Require.Readable(ScheduleView.TryRead(ref reader, out ScheduleView view));
-        var schedule = new ModelSchedule
-        {
-            Name = Text(view.Name),
-            Spec = Plain(view.Spec),
-            Paused = view.Paused,
-            KnownThrough = view.KnownThroughMs,
-            LastInOtherShard = view.LastSequence,
-            ErrorAt = view.ErrorAtMs,
-            Error = view.Error,
-        };
-        schedule.Times.AddRange(view.Times);
-        return model.MovedSchedule(schedule);
-    }
-
-    private static string ScheduleTimes(JobModel model, ReadOnlySpan<byte> body)
-    {
-        Require.Readable(ScheduleTimesCommand.TryRead(body, out ScheduleTimesCommand command));
-        for (int i = 0; i < command.Count; i++)
-        {
-            Require.Readable(ScheduleTimesItem.TryRead(ref command.Items, out ScheduleTimesItem item));
-            long[] times = new long[item.Count];
-            foreach (ref long time in times.AsSpan())
-                Require.Readable(item.Times.TryReadInt64(out time));
-            model.AddOccurrences(Text(item.Name), item.Number, item.AfterMs, times);
-        }
-
-        return ResultText.Head(ResultCode.Ok, false, model.Index);
+        return MovedSchedule(model, content);
     }
 
     private static PlainJob Plain(scoped in JobSpec spec)

@@ -30,6 +30,8 @@ public static class ResultText
         if (body.TryReadNil())
             return head;
 
+        if (type == CommandType.BackfillSchedule)
+            return $"{head}\n  {Backfilled(body, ids)}";
         if (type is CommandType.SendMessage or CommandType.CancelTree or CommandType.CancelEvents)
             return $"{head}\n  {OfMessageOrTree(type, ref body)}";
         if (
@@ -92,6 +94,9 @@ public static class ResultText
     public static string Sent(ulong sequence, int index, bool isDuplicate) =>
         $"message {index} of {sequence}{(isDuplicate ? " duplicate" : "")}";
 
+    public static string Backfilled(long tag, IEnumerable<(long Time, ulong Sequence)> jobs) =>
+        $"tag {tag} {string.Join(' ', jobs.Select(job => $"{job.Time}:{job.Sequence}"))}";
+
     public static string Limit(bool isNew, string name, Limit limit, long running) => $"{isNew} {name} {limit} running {running}";
 
     /// <summary>Formats the response to an accepted purge, redrive or bulk change.</summary>
@@ -140,6 +145,14 @@ public static class ResultText
 
         Require.Readable(ScheduleView.TryRead(ref body, out ScheduleView schedule));
         return created + ViewText.Of(schedule);
+    }
+
+    private static string Backfilled(MessagePackReader body, List<JobId>? ids)
+    {
+        BackfillView? view = BackfillView.Read(body);
+        Require.Readable(view is not null);
+        ids?.AddRange(view!.Jobs.Select(job => new JobId(job.Sequence, new Primitives.ShardId(0), job.Slot)));
+        return Backfilled(view!.Tag, view.Jobs.Select(job => (job.TimeMs, job.Sequence)));
     }
 
     private static string One(CommandType type, ref MessagePackReader body, List<JobId>? ids)

@@ -147,15 +147,14 @@ public static class ViewText
         ModelSchedule.Text(
             Encoding.UTF8.GetString(view.Name),
             view.Number,
-            Text(view.Spec.Cron),
-            view.Spec.EveryMs,
+            CommandText.Plain(view.Spec),
             view.Paused,
             view.KnownThroughMs,
             view.Times,
             view.LastSequence,
             view.ErrorAtMs,
             view.Error
-        );
+        ) + ModelSchedule.Text(view.Tag, view.SkipFromMs, view.SkipThroughMs);
 
     public static string Queue(
         string name,

@@ -28,83 +28,34 @@ public sealed partial class JobModel
     /// <summary>The occurrences that were skipped because the queue rejected their job, in order.</summary>
     public List<FiredJob> RejectedFires { get; } = [];
 
-    public string PutSchedule(string name, PlainSchedule spec, NameClaim claim = default)
-    {
-        Last = new ModelEffect();
-        bool created = !_schedules.TryGetValue(name, out ModelSchedule? schedule);
-        if (!created && IsForbidden(schedule!.Spec.Queue))
-            return Forbidden();
-        bool sameTimes =
-            !created
-            && (schedule!.Spec.Cron, schedule.Spec.TimeZone, schedule.Spec.EveryMs) == (spec.Cron, spec.TimeZone, spec.EveryMs)
-            && schedule.Spec.DayMatch == spec.DayMatch;
-        if (!created && !claim.IsNone && !IsOwn(spec.Queue))
-            return MoveSchedule(schedule!, spec, sameTimes, claim);
-        bool createsQueue = Queue(spec.Queue) is null;
-        if (createsQueue && !HasRoomForQueue)
-            return Head(ResultCode.TooManyQueues);
-        if (ExceededQuota([spec.Queue]) is var (exceeded, _))
-            return Head(exceeded);
-        if (createsQueue)
-            AddQueue(spec.Queue);
-        if (created)
-            _schedules.Add(name, schedule = new ModelSchedule { Name = name });
-        else
-            StopNaming(schedule!.Spec.Queue);
-        schedule!.Spec = spec;
-        schedule.IsPostponed = false;
-        UpdateTimer(schedule);
-        if (!sameTimes)
-        {
-            schedule.Times.Clear();
-            UpdateTimer(schedule);
-            schedule.Number = ++_sequence;
-            schedule.KnownThrough = Now;
-        }
+    public string TextOf(ModelSchedule schedule) => schedule.Text(Gates);
 
-        return Accept(null, Rows([$"{created} {schedule}"]));
-    }
-
-    public string Pause(string name, bool paused, (Int128 Key, Int128 Body)? key = null)
+    public string Pause(string name, bool paused, (Int128 Key, Int128 Body)? key = null, ScheduleCondition condition = default)
     {
-        Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: paused))
-            return known;
-        if (!_schedules.TryGetValue(name, out ModelSchedule? schedule))
-            return Head(ResultCode.ScheduleNotFound);
-        if (IsForbidden(schedule.Spec.Queue))
-            return Forbidden();
+        if (BeginWrite(name, key, condition, finishes: paused) is { } response)
+            return response;
+        ModelSchedule schedule = _schedules[name];
         schedule.Paused = paused;
         schedule.IsPostponed &= !paused;
         UpdateTimer(schedule);
-        return Accept(key, Rows([schedule.ToString()]));
+        return Accept(key, Rows([TextOf(schedule)]));
     }
 
-    public string DeleteSchedule(string name)
+    public string DeleteSchedule(string name, (Int128 Key, Int128 Body)? key = null, ScheduleCondition condition = default)
     {
-        Last = new ModelEffect();
-        if (!_schedules.TryGetValue(name, out ModelSchedule? schedule))
-            return Head(ResultCode.ScheduleNotFound);
-        if (IsForbidden(schedule.Spec.Queue))
-            return Forbidden();
-        _schedules.Remove(name);
-        StopNaming(schedule.Spec.Queue);
-        schedule.Times.Clear();
-        UpdateTimer(schedule);
-        return Accept(null, "");
+        if (BeginWrite(name, key, condition, finishes: true) is { } response)
+            return response;
+        RemoveSchedule(name);
+        return Accept(key, "");
     }
 
-    /// <summary>Runs a schedule manually, even if it is paused or its last job is unfinished.</summary>
-    public string RunSchedule(string name, (Int128 Key, Int128 Body)? key = null)
+    /// <summary>Runs a schedule manually, even if it is paused, has ended, or its last job is unfinished.</summary>
+    public string RunSchedule(string name, (Int128 Key, Int128 Body)? key = null, ScheduleCondition condition = default)
     {
-        Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known))
-            return known;
-        if (!_schedules.TryGetValue(name, out ModelSchedule? schedule))
-            return Head(ResultCode.ScheduleNotFound);
-        if (IsForbidden(schedule.Spec.Queue))
-            return Forbidden();
-        (ResultCode code, string rows) = EnqueueFor(schedule, time: null);
+        if (BeginWrite(name, key, condition) is { } response)
+            return response;
+        ModelSchedule schedule = _schedules[name];
+        (ResultCode code, string rows) = EnqueueFor(schedule, Now, schedule.ManualJob(Now));
         return code == ResultCode.Ok ? Accept(key, rows) : Head(code) + rows;
     }
 
@@ -119,10 +70,62 @@ public sealed partial class JobModel
             || (schedule.Number, schedule.KnownThrough) != (number, after)
         )
             return;
-        schedule.Times.AddRange(times.Take(MaxKnownTimes - schedule.Times.Count));
-        if (schedule.Times.Count > 0)
-            schedule.KnownThrough = schedule.Times[^1];
+        foreach (long time in times.Take(MaxKnownTimes - schedule.Times.Count))
+        {
+            if (schedule.Gap is { } gap && time >= gap.From)
+            {
+                Coverage.Add("backlogs that reached the gap after an end");
+                schedule.Gap = null;
+                ContinueAfter(schedule, gap.Through);
+                break;
+            }
+
+            schedule.Times.Add(schedule.KnownThrough = time);
+        }
+
         UpdateTimer(schedule);
+    }
+
+    /// <summary>Returns the response if a key, the caller or the condition decides a write, or null if it may proceed.</summary>
+    private string? BeginWrite(
+        string name,
+        (Int128 Key, Int128 Body)? key,
+        ScheduleCondition condition,
+        bool finishes = false,
+        bool mayCreate = false
+    )
+    {
+        Last = new ModelEffect();
+        if (TryRespondFromKey(key, out string known, finishes))
+            return known;
+        ModelSchedule? schedule = _schedules.GetValueOrDefault(name);
+        if (schedule is null && !mayCreate)
+            return Head(ResultCode.ScheduleNotFound);
+        if (schedule is not null && IsForbidden(schedule.Spec.Queue))
+            return Forbidden();
+        if (condition.IsNone || !Gates.HasScheduleConditions)
+            return null;
+        (string what, bool holds) =
+            condition == ScheduleCondition.Absent ? ("absence", schedule is null)
+            : condition == ScheduleCondition.Exists ? ("existence", schedule is not null)
+            : ("a tag", schedule?.Tag == condition.Value);
+        Coverage.Add($"conditions on {what} that {(holds ? "held" : "failed")}");
+        return holds ? null : Head(ResultCode.VersionMismatch);
+    }
+
+    private void RemoveSchedule(string name)
+    {
+        if (!_schedules.Remove(name, out ModelSchedule? schedule))
+            return;
+        StopNaming(schedule.Spec.Queue);
+        StopTimer(schedule);
+    }
+
+    private void StopTimer(ModelSchedule schedule)
+    {
+        if (schedule.TimerAt is { } time)
+            _timers.Remove((time, ScheduleIsDue, schedule.Number, 0));
+        schedule.TimerAt = null;
     }
 
     /// <summary>
@@ -132,12 +135,11 @@ public sealed partial class JobModel
     /// </summary>
     private void UpdateTimer(ModelSchedule schedule, long notBefore = 0)
     {
-        long? wanted = schedule.Times.Count > 1 && !schedule.IsPostponed ? Math.Max(schedule.Times[0], notBefore) : null;
-        if (schedule.TimerAt is { } before)
-            _timers.Remove((before, ScheduleIsDue, schedule.Number, 0));
-        if (wanted is { } time)
-            _timers.Add((time, ScheduleIsDue, schedule.Number, 0));
-        schedule.TimerAt = wanted;
+        StopTimer(schedule);
+        if (schedule.Times.Count < 2 || schedule.IsPostponed || schedule.HasEnded)
+            return;
+        schedule.TimerAt = Math.Max(schedule.Times[0], notBefore);
+        _timers.Add((schedule.TimerAt.Value, ScheduleIsDue, schedule.Number, 0));
     }
 
     private void Fire(ModelSchedule schedule)
@@ -145,10 +147,14 @@ public sealed partial class JobModel
         long time = schedule.Times[0];
         schedule.Times.RemoveAt(0);
         UpdateTimer(schedule);
+        if (schedule.HasEnded)
+            Coverage.Add("last occurrences before an end");
+        if (schedule.Spec.EveryMonths is not null)
+            Coverage.Add("monthly occurrences");
         if (schedule.Paused)
             return;
         bool isMissed = Now - time > MissedAfterMs;
-        bool isNextMissed = Now - schedule.Times[0] > MissedAfterMs;
+        bool isNextMissed = !schedule.HasEnded && Now - schedule.Times[0] > MissedAfterMs;
         if (isMissed && (schedule.Spec.Missed == MissedChoice.Skip || (schedule.Spec.Missed == MissedChoice.One && isNextMissed)))
             return;
         if (schedule.Spec.SkipsOverlap && _jobs.Values.Any(job => IsUnfinishedOf(schedule, job)))
@@ -156,7 +162,7 @@ public sealed partial class JobModel
         ModelEffect lastOfCommand = Last;
         bool wasFull = StateIsFull;
         StateIsFull = FireCodes.TryDequeue(out ResultCode storeCode) && storeCode == ResultCode.StateFull;
-        (ResultCode code, _) = EnqueueFor(schedule, time);
+        (ResultCode code, _) = EnqueueFor(schedule, time, schedule.JobAt(time, schedule.Times[0], Now));
         if (Gates.ShowsScheduleDuplicates && Last.Enqueued is [(_, false, not true)])
             (schedule.ErrorAt, schedule.Error) = (Now, ResultCode.UniqueConflict);
         if (code != ResultCode.Ok)
@@ -194,10 +200,10 @@ public sealed partial class JobModel
     private static bool IsUnfinishedOf(ModelSchedule schedule, ModelJob job) =>
         job.FiredBy == schedule && !job.IsRemoved && !job.State.IsFinished();
 
-    private (ResultCode Code, string Rows) EnqueueFor(ModelSchedule schedule, long? time)
+    private (ResultCode Code, string Rows) EnqueueFor(ModelSchedule schedule, long time, PlainJob aligned)
     {
-        (_firing, _firedFor) = (schedule, time ?? Now);
-        PlainJob job = Gates.AlignsScheduleWindows ? schedule.JobAt(time, Now) : schedule.Spec.Job;
+        (_firing, _firedFor) = (schedule, time);
+        PlainJob job = Gates.AlignsScheduleWindows ? aligned : schedule.Spec.Job;
         Last = new ModelEffect();
         (ResultCode Code, string Rows) done = EnqueueAll(schedule.Spec.Queue, single: true, [job]);
         _firing = null;

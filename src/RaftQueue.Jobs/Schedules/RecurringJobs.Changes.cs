@@ -84,7 +84,7 @@ internal sealed partial class RecurringJobs
         // The occurrences since an end that has passed were never due, so a later end does not bring them back.
         long endMs = schedule.EndAtMs;
         if (endMs != 0 && endMs <= _entry.Now && !(command.Spec.EndAtMs <= endMs))
-            schedule.Skip(endMs, _entry.Now);
+            schedule.Skip(endMs, _entry.Now, command.Spec.StepMs);
         schedule.EndAtMs = command.Spec.EndAtMs ?? 0;
         return isRetimed;
     }

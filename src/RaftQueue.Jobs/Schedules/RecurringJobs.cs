@@ -128,8 +128,13 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
             for (int known = 0; known < item.Count && schedule.Count < JobLimits.KnownScheduleTimes; known++)
             {
                 item.Times.TryReadInt64(out long time);
-                if (!schedule.TryAdd(time))
+                if (schedule.SkipFromMs != 0 && time >= schedule.SkipFromMs)
+                {
+                    schedule.EndSkip(SpecOf(schedule).StepMs);
                     break;
+                }
+
+                schedule.Add(time);
             }
 
             _schedules.Save(slot, ref schedule);

@@ -104,17 +104,12 @@ internal struct ScheduleRecord
         KnownThroughMs = time;
     }
 
-    /// <summary>Adds a time from the leader. If it reaches the skipped period, continues after that and returns false.</summary>
-    public bool TryAdd(long time)
+    /// <summary>Continues after the stored period without runs, once all runs before it are known.</summary>
+    /// <param name="stepMs">See <see cref="ScheduleSpec.StepMs"/>.</param>
+    public void EndSkip(long stepMs)
     {
-        if (SkipFromMs != 0 && time >= SkipFromMs)
-        {
-            (KnownThroughMs, SkipFromMs, SkipThroughMs) = (Math.Max(KnownThroughMs, SkipThroughMs), 0, 0);
-            return false;
-        }
-
-        Add(time);
-        return true;
+        Advance(SkipThroughMs, stepMs);
+        (SkipFromMs, SkipThroughMs) = (0, 0);
     }
 
     /// <summary>Forgets all runs, so that the next one is the first after this time.</summary>
@@ -138,14 +133,17 @@ internal struct ScheduleRecord
     /// Omits the runs of a period. If earlier runs are still unknown, the period is stored until they are known. There is room
     /// for one period, and the runs of a second one fire, because a run that is due must not be lost.
     /// </summary>
-    public void Skip(long fromMs, long throughMs)
+    /// <param name="stepMs">See <see cref="ScheduleSpec.StepMs"/>.</param>
+    public void Skip(long fromMs, long throughMs, long stepMs)
     {
         RemoveTimes(fromMs, throughMs);
         if (KnownThroughMs >= fromMs - 1)
-            KnownThroughMs = Math.Max(KnownThroughMs, throughMs);
+            Advance(throughMs, stepMs);
         else if (SkipFromMs == 0 || fromMs <= SkipThroughMs + 1)
             (SkipFromMs, SkipThroughMs) = (SkipFromMs == 0 ? fromMs : Math.Min(fromMs, SkipFromMs), throughMs);
     }
+
+    private void Advance(long toMs, long stepMs) => KnownThroughMs += Math.Max(0, toMs - KnownThroughMs) / stepMs * stepMs;
 
     [InlineArray(JobLimits.KnownScheduleTimes)]
     public struct NextTimes

@@ -45,6 +45,11 @@ public ref struct ScheduleSpec
     /// <summary>Whether the schedule needs <see cref="VersionGates.HasScheduleBounds"/>.</summary>
     public readonly bool HasBounds => StartAtMs is not null || EndAtMs is not null;
 
+    /// <summary>
+    /// The unit by which the time of the last known run may advance. An interval without a start counts from that time.
+    /// </summary>
+    internal readonly long StepMs => StartAtMs is null ? EveryMs ?? 1 : 1;
+
     private readonly bool HasValidTiming =>
         (Cron.IsEmpty, EveryMs, EveryMonths, StartAtMs)
             is

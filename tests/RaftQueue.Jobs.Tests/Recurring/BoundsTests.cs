@@ -59,7 +59,9 @@ public sealed class BoundsTests
     /// <summary>The end on day 20 is beyond the 16 stored times, so it passes while earlier runs are still unknown.</summary>
     [Theory]
     [InlineData(3, true)]
+    [InlineData(3, false)]
     [InlineData(20, true)]
+    [InlineData(20, false)]
     public void ALaterEndKeepsTheBacklogAndTheTimeOfDayButNotTheRunsSinceTheOldEnd(int endDay, bool hasStart)
     {
         using var shard = new ScheduleShard();

@@ -98,7 +98,9 @@ internal sealed partial class RecurringJobs
             return false;
         // The leader has not replaced the times that KeepMonth removed.
         if (schedule.Count < 2)
-            return schedule.KnownThroughMs > (schedule.Count == 0 ? _entry.Now : schedule.Times[0]);
+            return schedule.Count == 0
+                ? schedule.KnownThroughMs > _entry.Now
+                : schedule.KnownThroughMs == schedule.Times[0] + ZoneShiftMs;
         for (int i = 1; i < schedule.Count; i++)
         {
             if (schedule.Times[i] - schedule.Times[i - 1] < MinMonthMs)

@@ -103,4 +103,19 @@ public sealed class BoundsTests
         shard.RunTo(91);
         Assert.Equal([30, changedOn < 55 ? 60.5 : 60, 90.5], shard.Fired);
     }
+
+    [Fact]
+    public void ADailyScheduleWithOneRunLeftBeforeItsOldEndIsNotMonthly()
+    {
+        using var shard = new ScheduleShard();
+        PlainSchedule daily = Monthly with { Cron = "0 0 * * *" };
+        shard.Put(daily with { EndAtMs = Day(16) + 1 });
+        shard.RunTo(0);
+        shard.SkipTo(17.25);
+        shard.Put(daily);
+        Assert.Equal([Day(16)], shard.View.Times);
+        shard.Put(daily with { TimeZone = West });
+        shard.RunTo(19);
+        Assert.Equal([17.5, 18.5], shard.Fired.Where(day => day > 17));
+    }
 }

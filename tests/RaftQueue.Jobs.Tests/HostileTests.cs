@@ -144,7 +144,7 @@ public sealed class HostileTests
                 Cron = "0 0 1 * *",
             },
             .. new[] { 0, ScheduleSpec.MaxEveryMonths + 1 }.Select(months => Bounded with { EveryMonths = months }),
-            .. new[] { 0, JobLimits.MaxTimeMs + 1 }.SelectMany(time =>
+            .. new[] { -1, 0, JobLimits.MaxTimeMs + 1 }.SelectMany(time =>
                 new[] { Bounded with { StartAtMs = time }, Bounded with { EndAtMs = time } }
             ),
         ];
@@ -162,6 +162,7 @@ public sealed class HostileTests
             .. schedules.Select(each => (CommandType.PutSchedule, Bodies.PutSchedule("s", each))),
             .. times.Select(each => (CommandType.BackfillSchedule, Bodies.Backfill("s", tag, each))),
             (CommandType.MovedSchedule, NameBodies.MovedSchedule("s", Bounded, [1], [1L << 48])),
+            (CommandType.MovedSchedule, NameBodies.MovedSchedule("s", Bounded, [1], [tag, 2, -1])),
             (CommandType.MovedSchedule, NameBodies.MovedSchedule("s", Bounded, [1], [tag, 2, JobLimits.MaxTimeMs + 1])),
         ];
         Assert.All(invalid, command => Assert.Equal(ResultCode.InvalidCommand, shard.RunAs(null, command.Type, command.Body)));

@@ -58,8 +58,8 @@ public ref struct ScheduleSpec
                 (true, >= MinEveryMs, null, _)
                 or
                 (true, null, not null, not null)
-        && StartAtMs != 0
-        && EndAtMs != 0;
+        && StartAtMs is null or > 0
+        && EndAtMs is null or > 0;
 
     public readonly bool ExistsIn(VersionGates gates) => !HasBounds || gates.HasScheduleBounds;
 

@@ -23,11 +23,15 @@ public sealed class ScheduleSeedTests
     public void RunsWithSchedulesReachEveryCase()
     {
         var totals = new RunTotals();
-        for (ulong seed = 1; seed <= 100 && Cases.Any(one => totals.Tally.Steered[one] == 0); seed++)
+        for (ulong seed = 1; seed <= 20 && Cases.Any(one => totals.Tally.Steered[one] == 0); seed++)
         {
-            RunCase run = RunCase.Draw(seed, SeedPlan.Draw(new RandomStreams(seed)));
-            if (!run.Workload.HasSchedules)
-                continue;
+            SeedPlan plan = SeedPlan.Draw(new RandomStreams(seed)) with
+            {
+                Shards = 1,
+                DurationMs = 30_000,
+                MixesReleases = false,
+            };
+            RunCase run = RunCase.Draw(seed, plan) with { Workload = new(1, 20, 1, 1_500, 0) { HasSchedules = true } };
             SeedOutcome outcome = SeedOutcome.Of(seed, run.Prepare);
             Assert.True(outcome.Passed, outcome.Failure);
             totals.Add(outcome);

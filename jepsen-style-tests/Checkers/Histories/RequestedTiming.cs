@@ -3,7 +3,7 @@ namespace RaftQueue.Checkers;
 /// <summary>When a schedule runs, as a client defined it. Months are those of UTC, and times are Unix ms.</summary>
 public sealed record RequestedTiming(long? EveryMs = null, int? EveryMonths = null, long? StartAtMs = null, long? EndAtMs = null)
 {
-    /// <summary>Returns the occurrences after a time, regardless of the end. Without a start, the period counts from then.</summary>
+    /// <summary>Returns the occurrences after a time, also beyond the end. Without a start, they count from that time.</summary>
     internal IEnumerable<long> After(long afterMs)
     {
         long firstMs = StartAtMs ?? afterMs;

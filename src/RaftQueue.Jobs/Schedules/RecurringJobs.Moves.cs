@@ -74,7 +74,7 @@ internal sealed partial class RecurringJobs
         && moved.Spec.ExistsIn(_state.Gates)
         && (moved.Tag is not { } tag || ScheduleCondition.IsTag(tag))
         && moved.KnownThroughMs is >= 0 and <= JobLimits.MaxTimeMs
-        && (moved.SkipFromMs, moved.SkipThroughMs) is (null, null) or ( > 0, > 0)
+        && (moved.SkipFromMs, moved.SkipThroughMs) is (null, null) or (> 0, > 0)
         && Array.TrueForAll(moved.Times, static time => time is > 0 and <= JobLimits.MaxTimeMs);
 
     /// <summary>Applies a put that gives the schedule a queue of another shard. Returns false for any other put.</summary>

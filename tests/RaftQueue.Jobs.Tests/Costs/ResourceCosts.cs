@@ -39,8 +39,10 @@ internal static class ResourceCosts
         new(CommandType.PauseSchedule, "1 MB", OnSchedule),
         new(CommandType.ResumeSchedule, "1 MB", OnSchedule),
         new(CommandType.RunSchedule, "1 MB of members, 64 pointers", OnSchedule),
-        new(CommandType.BackfillSchedule, "1,000 jobs of 16 MB with the largest defaults", s => Backfill(s, 1_000, 5_500)),
-        new(CommandType.BackfillSchedule, "16 jobs of 1 MB", s => Backfill(s, 16, 1_000_000)),
+        new(CommandType.BackfillSchedule, "1,000 jobs of 16 KB", s => Backfill(s, 1_000, 16_000)),
+        new(CommandType.BackfillSchedule, "200 jobs with the largest defaults", s =>
+            Backfill(s.Configure(LargestDefaults()), 200, 1)
+        ),
         new(CommandType.BackfillSchedule, "1 MB of members, 64 pointers", s => BackfillOnce(s)),
         new(CommandType.ScheduleTimes, "16 due runs of 1 MB, 64 pointers", DueTimes),
         new(CommandType.PutLimit, "80,000 limits in use", s => s.After(UseLimits, Bodies.PutLimit("n*", s_limit))),
@@ -77,7 +79,6 @@ internal static class ResourceCosts
 
     private static byte[] Backfill(CostScenario s, int jobs, int payloadBytes)
     {
-        SetDefaults(s);
         var job = new PlainJob
         {
             Payload = new string('x', payloadBytes),

@@ -58,13 +58,26 @@ public sealed class ModelSchedule
         Times is [var next, var second, ..] && !Paused ? JobAt(now, next, second - next, now) : Spec.Job;
 
     internal string Text(VersionGates gates) =>
-        Text(Name, Number, Spec, Paused, KnownThrough, Times, LastSequence, ErrorAt, Error)
-        + Text(gates.HasScheduleConditions ? Tag : null, Gap?.From, Gap?.Through);
+        Text(
+            Name,
+            Number,
+            Spec,
+            gates.HasScheduleConditions ? Tag : null,
+            Gap,
+            Paused,
+            KnownThrough,
+            Times,
+            LastSequence,
+            ErrorAt,
+            Error
+        );
 
     internal static string Text(
         string name,
         ulong number,
         PlainSchedule spec,
+        long? tag,
+        (long From, long Through)? gap,
         bool paused,
         long through,
         IEnumerable<long> times,
@@ -73,11 +86,8 @@ public sealed class ModelSchedule
         ResultCode error
     ) =>
         $"{name} {number} {spec.Cron}{spec.EveryMs}{(spec.EveryMonths is { } months ? $"{months} months" : "")} "
-        + $"in {spec.TimeZone} from {spec.StartAtMs} until {spec.EndAtMs} "
+        + $"in {spec.TimeZone} from {spec.StartAtMs} until {spec.EndAtMs} without {gap} tag {tag} "
         + $"paused:{paused} through {through} [{string.Join(",", times)}] last {last} error {errorAt} {error}";
-
-    internal static string Text(long? tag, long? gapFrom, long? gapThrough) =>
-        (tag is null ? "" : $" tag {tag}") + (gapFrom is null ? "" : $" without {gapFrom}-{gapThrough}");
 
     private PlainJob JobAt(long time, long? next, long? periodMs, long now)
     {

@@ -28,6 +28,9 @@ internal static partial class CommandText
         };
     }
 
+    public static (long From, long Through)? GapOf(scoped in ScheduleView view) =>
+        view is { SkipFromMs: { } from, SkipThroughMs: { } through } ? (from, through) : null;
+
     private static string OnSchedule(JobModel model, CommandType type, ReadOnlySpan<byte> body)
     {
         if (type == CommandType.PutSchedule)
@@ -63,7 +66,7 @@ internal static partial class CommandText
             Spec = Plain(view.Spec),
             Paused = view.Paused,
             KnownThrough = view.KnownThroughMs,
-            Gap = view is { SkipFromMs: { } from, SkipThroughMs: { } through } ? (from, through) : null,
+            Gap = GapOf(view),
             LastInOtherShard = view.LastSequence,
             ErrorAt = view.ErrorAtMs,
             Error = view.Error,

@@ -148,13 +148,15 @@ public static class ViewText
             Encoding.UTF8.GetString(view.Name),
             view.Number,
             CommandText.Plain(view.Spec),
+            view.Tag,
+            CommandText.GapOf(view),
             view.Paused,
             view.KnownThroughMs,
             view.Times,
             view.LastSequence,
             view.ErrorAtMs,
             view.Error
-        ) + ModelSchedule.Text(view.Tag, view.SkipFromMs, view.SkipThroughMs);
+        );
 
     public static string Queue(
         string name,

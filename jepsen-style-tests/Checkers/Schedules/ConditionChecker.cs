@@ -3,7 +3,7 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// Checks that a write of a schedule is accepted exactly if its condition holds, and that an entity tag stands for exactly one
+/// Checks that a write of a schedule is accepted if and only if its condition holds, and that each entity tag identifies one
 /// definition. So of the conditional writes with the same tag, at most one changes the definition.
 /// </summary>
 internal static class ConditionChecker

@@ -84,7 +84,7 @@ internal sealed partial class RecurringJobs
         // The occurrences since an end that has passed were never due, so a later end does not bring them back.
         long endMs = schedule.EndAtMs;
         if (endMs != 0 && endMs <= _entry.Now && !(command.Spec.EndAtMs <= endMs))
-            schedule.Skip(endMs, _entry.Now);
+            schedule.Skip(endMs, _entry.Now, command.Spec.StepMs);
         schedule.EndAtMs = command.Spec.EndAtMs ?? 0;
         return isRetimed;
     }
@@ -98,7 +98,9 @@ internal sealed partial class RecurringJobs
             return false;
         // The leader has not replaced the times that KeepMonth removed.
         if (schedule.Count < 2)
-            return schedule.KnownThroughMs > (schedule.Count == 0 ? _entry.Now : schedule.Times[0]);
+            return schedule.Count == 0
+                ? schedule.KnownThroughMs > _entry.Now
+                : schedule.KnownThroughMs == schedule.Times[0] + ZoneShiftMs;
         for (int i = 1; i < schedule.Count; i++)
         {
             if (schedule.Times[i] - schedule.Times[i - 1] < MinMonthMs)

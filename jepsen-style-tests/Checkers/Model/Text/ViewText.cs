@@ -147,8 +147,9 @@ public static class ViewText
         ModelSchedule.Text(
             Encoding.UTF8.GetString(view.Name),
             view.Number,
-            Text(view.Spec.Cron),
-            view.Spec.EveryMs,
+            CommandText.Plain(view.Spec),
+            view.Tag,
+            CommandText.GapOf(view),
             view.Paused,
             view.KnownThroughMs,
             view.Times,

@@ -81,12 +81,22 @@ public sealed class JobWorkload : IDisposable
         return Seal(CommandType.Tick);
     }
 
+    /// <summary>Returns an entry with any other command.</summary>
+    public byte[] Command(CommandType type, ReadOnlySpan<byte> body)
+    {
+        _body.Write(body);
+        return Seal(type);
+    }
+
     public void Apply(JobStore jobs, byte[] entry)
     {
         Invariant.That(EntryHeader.TryRead(entry, out EntryHeader header), "the entry has a header");
         _output.Clear();
         jobs.Apply(header, entry, _output);
     }
+
+    /// <summary>Returns the encoded result of the previous entry's command.</summary>
+    public byte[] LastResult() => _output.Encoded(_output.Results[0]).ToArray();
 
     public void Dispose()
     {

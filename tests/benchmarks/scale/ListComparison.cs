@@ -1,7 +1,4 @@
-using System.Diagnostics;
-using System.Text;
 using System.Text.Json;
-using RaftQueue.Bench;
 using RaftQueue.Harness;
 
 namespace RaftQueue.Scale;
@@ -12,11 +9,9 @@ namespace RaftQueue.Scale;
 /// </summary>
 internal sealed class ListComparison(ScaleOptions options, string earlier)
 {
-    private const int Rounds = 5;
     private const int Batch = 1_000;
     private const int SmallQueueJobs = 9_000;
     private const int KeyUses = 100;
-    private static readonly TimeSpan Sample = TimeSpan.FromSeconds(0.3);
     private static readonly string[] States = ["ready", "scheduled", "leased", "succeeded", "dead"];
 
     public void Run(Verdict verdict)
@@ -27,9 +22,7 @@ internal sealed class ListComparison(ScaleOptions options, string earlier)
         Console.WriteLine($"{"CPU ms per call", -34} {"earlier", 9} {"few jobs", 9} {"now", 9}  against few, earlier");
         foreach ((string row, Action<Subject> call, bool isTarget) in Rows())
         {
-            Subject[] subjects = [before, few, many];
-            double[][] rounds = [.. Enumerable.Range(0, Rounds).Select(_ => subjects.Select(each => each.CpuMs(call)).ToArray())];
-            double[] ms = [.. subjects.Select((_, i) => rounds.Select(round => round[i]).Order().ElementAt(Rounds / 2))];
+            double[] ms = ListingNode.MedianCpuMs([before, few, many], call);
             Console.WriteLine(
                 $"{row, -34} {ms[0], 9:0.00} {ms[1], 9:0.00} {ms[2], 9:0.00}  {ms[2] / ms[1]:0.00}, {ms[2] / ms[0]:0.000}"
             );
@@ -61,21 +54,12 @@ internal sealed class ListComparison(ScaleOptions options, string earlier)
         yield return ("newest of the large queue", node => node.List("queue=large&order=newest", 50), false);
     }
 
-    private sealed class Subject : IDisposable
+    private sealed class Subject : ListingNode
     {
-        private static int s_started;
-
-        private readonly ProcessNode _node;
-        private readonly HttpSocket _socket;
-
         public Subject(ScaleOptions options, string program, string name, long jobs, string order)
+            : base(options, program, name)
         {
             Order = order;
-            int port = options.Port + s_started++;
-            string directory = Directory.CreateDirectory(Path.Combine(options.Directory, "lists", name)).FullName;
-            _node = new ProcessNode(program, directory, 1, [new NodeEndpoints("127.0.0.1", port, port + 1000)], "");
-            Cluster.Start(_node);
-            _socket = new HttpSocket(_node.Address, TimeSpan.FromMinutes(1));
             for (int i = 0; i < KeyUses; i++)
                 Add("large", "succeeded", 1, """ "unique":{"key":"k"} """);
             // Ready jobs come last, because the other states are reached by leasing.
@@ -92,30 +76,7 @@ internal sealed class ListComparison(ScaleOptions options, string earlier)
 
         public string Order { get; }
 
-        public void Dispose()
-        {
-            _socket.Dispose();
-            _node.Dispose();
-        }
-
-        public double CpuMs(Action<Subject> call)
-        {
-            using var process = Process.GetProcessById(_node.ProcessId);
-            TimeSpan start = process.TotalProcessorTime;
-            for (int calls = 1; ; calls++)
-            {
-                call(this);
-                process.Refresh();
-                if (process.TotalProcessorTime - start >= Sample)
-                    return (process.TotalProcessorTime - start).TotalMilliseconds / calls;
-            }
-        }
-
-        public void List(string query, int limit)
-        {
-            if (Call("GET", $"/v1/jobs?{query}&limit={limit}", "").GetProperty("jobs").GetArrayLength() != limit)
-                throw new IOException($"The page of {query} is not full.");
-        }
+        public void List(string query, int limit) => List("jobs", query, limit);
 
         /// <summary>Enqueues jobs and cancels them by a filter.</summary>
         public void Cancel(string job, int jobs, string filter)
@@ -156,15 +117,5 @@ internal sealed class ListComparison(ScaleOptions options, string earlier)
 
         private void Enqueue(string queue, string job, int jobs) =>
             Call("POST", $"/v1/queues/{queue}/jobs", $$"""{"jobs":[{{string.Join(',', Enumerable.Repeat(job, jobs))}}]}""");
-
-        private JsonElement Call(string method, string path, string body)
-        {
-            int status = _socket.Exchange(
-                HttpSocket.Request(_node.Address, method, path, token: null, Encoding.UTF8.GetBytes(body))
-            );
-            return status < 300
-                ? JsonElement.Parse(_socket.Body.Length == 0 ? "{}"u8 : _socket.Body)
-                : throw new IOException($"{method} {path} returned {status}: {Encoding.UTF8.GetString(_socket.Body)}");
-        }
     }
 }

@@ -22,6 +22,10 @@ try
     {
         RecoveryRun.Run(options, verdict);
     }
+    else if (options.SchedulesOnly)
+    {
+        await ScheduleComparison.RunAsync(options, verdict);
+    }
     else if (options.Lists is { } compared)
     {
         new ListComparison(options, compared).Run(verdict);

@@ -24,6 +24,9 @@ internal sealed class ScaleOptions(ParseResult result)
     /// <summary>Gets whether only a restart and a replacement under load are measured.</summary>
     public bool RecoveryOnly => result.GetValue<bool>("--recovery");
 
+    /// <summary>Gets whether only a <see cref="ScheduleComparison"/> runs, with as many schedules as there would be jobs.</summary>
+    public bool SchedulesOnly => result.GetValue<bool>("--schedules");
+
     /// <summary>Gets the executable of an earlier build, if only a <see cref="DiskComparison"/> runs.</summary>
     public string? Earlier => result.GetValue<FileInfo?>("--earlier")?.FullName;
 
@@ -67,6 +70,6 @@ internal sealed class ScaleOptions(ParseResult result)
             new Option<int?>("--port"),
             new Option<FileInfo?>("--earlier"),
             new Option<FileInfo?>("--lists"),
-            .. "--samples --purge --search --recovery".Split(' ').Select(name => new Option<bool>(name)),
+            .. "--samples --purge --search --recovery --schedules".Split(' ').Select(name => new Option<bool>(name)),
         ];
 }

@@ -12,6 +12,8 @@
 # --earlier EXECUTABLE only compares with that build on the emulated disk: a restart, rescheduling, a backup, a search and a
 # transfer, with 3 million jobs. It takes four minutes, and needs a quiet machine.
 # --lists EXECUTABLE only compares with that build the CPU time of pages, and of finding and cancelling by key and group.
+# --schedules only creates --few and --jobs schedules on single nodes, prints the time and memory for that, and checks that a page
+# by prefix or queue costs at most 1.5 times as much CPU time among the many.
 # --purge runs only a one-minute measurement: with state five times the budget (16 MiB by default), it checks that a purge raises
 # the p99 of enqueues into another queue at most five times. It needs a quiet machine.
 # --search runs only a one-minute measurement: it checks that a search by payload text through --jobs jobs (at least 100000)

@@ -114,6 +114,8 @@ internal sealed class Api(int port, Func<long> nowMs)
 
         if (request.IdempotencyKey is not null)
             message.Headers.Add("Idempotency-Key", request.IdempotencyKey);
+        if (request.IfMatch is not null)
+            message.Headers.Add("If-Match", request.IfMatch);
         string type = request.SqsAction is null ? "application/json" : "application/x-amz-json-1.0";
         message.Content = request.Body is null ? null : new StringContent(request.Body, Encoding.UTF8, type);
         return message;

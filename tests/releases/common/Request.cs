@@ -5,6 +5,8 @@ internal sealed record Request(string Method, string Path, string? Body = null)
 {
     public string? IdempotencyKey { get; init; }
 
+    public string? IfMatch { get; init; }
+
     /// <summary>An access token to use instead of the AdminToken.</summary>
     public string? Token { get; init; }
 

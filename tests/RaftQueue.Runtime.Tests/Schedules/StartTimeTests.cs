@@ -64,14 +64,19 @@ public sealed class StartTimeTests
 
     [Fact]
     public void AnIntervalStopsAtTheEndOfTheCalendar() =>
-        Assert.Equal([JobLimits.MaxTimeMs - Hour, JobLimits.MaxTimeMs], Recurrence.Every(Hour, JobLimits.MaxTimeMs - Hour).Next(0, 5));
+        Assert.Equal(
+            [JobLimits.MaxTimeMs - Hour, JobLimits.MaxTimeMs],
+            Recurrence.Every(Hour, JobLimits.MaxTimeMs - Hour).Next(0, 5)
+        );
 
     [Theory]
     [InlineData("2027-01-31T09:00Z", "2027-01-31T09:00Z")]
     [InlineData("2027-01-31T09:00:00.001Z", "2027-02-01T09:00Z")]
     public void ACronExpressionIncludesItsStart(string start, string first)
     {
-        Assert.True(Recurrence.TryContinue(Timing("0 9 * * *", null) with { StartAtMs = Ms(start) }, 0, out List<long> times, out _));
+        Assert.True(
+            Recurrence.TryContinue(Timing("0 9 * * *", null) with { StartAtMs = Ms(start) }, 0, out List<long> times, out _)
+        );
         Assert.Equal([Ms(first), Ms(first) + (24 * Hour)], times);
     }
 
@@ -83,7 +88,12 @@ public sealed class StartTimeTests
     public void AfterAnOutageAcrossTheEndTheLastOccurrenceBeforeItIsNext(string? cron, long? everyMs, int? months, string last)
     {
         long endMs = Ms("2027-05-31T09:00Z");
-        ScheduleTiming timing = Timing(cron, everyMs) with { StartAtMs = Ms("2027-01-31T09:00Z"), EndAtMs = endMs, EveryMonths = months };
+        ScheduleTiming timing = Timing(cron, everyMs) with
+        {
+            StartAtMs = Ms("2027-01-31T09:00Z"),
+            EndAtMs = endMs,
+            EveryMonths = months,
+        };
         Assert.True(Recurrence.TryContinue(timing, Ms("2030-01-01T00:00Z"), out List<long> times, out _));
         Assert.Equal([Ms(last), endMs], times);
     }

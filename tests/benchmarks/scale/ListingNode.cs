@@ -38,7 +38,10 @@ internal class ListingNode : IDisposable
     public static double[] MedianCpuMs<TNode>(TNode[] nodes, Action<TNode> call)
         where TNode : ListingNode
     {
-        double[][] rounds = [.. Enumerable.Range(0, Rounds).Select(_ => Array.ConvertAll(nodes, node => node.CpuMs(() => call(node))))];
+        double[][] rounds =
+        [
+            .. Enumerable.Range(0, Rounds).Select(_ => Array.ConvertAll(nodes, node => node.CpuMs(() => call(node)))),
+        ];
         return [.. nodes.Select((_, i) => rounds.Select(round => round[i]).Order().ElementAt(Rounds / 2))];
     }
 

@@ -57,7 +57,12 @@ internal static class ScheduleComparison
                 Enumerable
                     .Range(0, Connections)
                     .Select(first =>
-                        Task.Factory.StartNew(() => Create(first), default, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+                        Task.Factory.StartNew(
+                            () => Create(first),
+                            default,
+                            TaskCreationOptions.LongRunning,
+                            TaskScheduler.Default
+                        )
                     )
             );
             double seconds = Stopwatch.GetElapsedTime(start).TotalSeconds;
@@ -73,7 +78,8 @@ internal static class ScheduleComparison
             );
         }
 
-        private long AppliedIndex() => Call("GET", "/v1/cluster", "").GetProperty("shards")[0].GetProperty("appliedIndex").GetInt64();
+        private long AppliedIndex() =>
+            Call("GET", "/v1/cluster", "").GetProperty("shards")[0].GetProperty("appliedIndex").GetInt64();
 
         /// <summary>The rare queue's names are spread over all others, and nothing fires during the measurement.</summary>
         private void Create(long first)

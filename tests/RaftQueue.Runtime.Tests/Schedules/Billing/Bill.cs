@@ -17,7 +17,9 @@ internal sealed record Bill(string Name, long ScheduledForMs, long CreatedAtMs, 
         {
             Assert.True(GrantView.TryRead(ref result.Body, out GrantView grant));
             var lease = new LeaseReference(grant.Job.Slot, grant.Job.Sequence, grant.Fence);
-            bills.Add(new(Encoding.UTF8.GetString(grant.Job.Schedule), grant.Job.ScheduledForMs!.Value, grant.Job.CreatedAtMs, lease));
+            bills.Add(
+                new(Encoding.UTF8.GetString(grant.Job.Schedule), grant.Job.ScheduledForMs!.Value, grant.Job.CreatedAtMs, lease)
+            );
         }
 
         return bills;

@@ -19,7 +19,13 @@ internal sealed class BillingCluster : IDisposable
 
     public BillingCluster(int seed)
     {
-        Simulation = new(3, Queues.Length, (ulong)seed, node => node with { ResidentPagesPerShard = 4_096, CheckpointLogMiB = 1 });
+        Simulation = new(3, Queues.Length, (ulong)seed, node =>
+            node with
+            {
+                ResidentPagesPerShard = 4_096,
+                CheckpointLogMiB = 1,
+            }
+        );
         Simulation.OmitsTimelineFromErrors = true;
         Simulation.StartAll();
     }
@@ -65,7 +71,10 @@ internal sealed class BillingCluster : IDisposable
     {
         AwaitMoves();
         _ballot++;
-        byte[][] claims = [.. subscriptions.Select(ClaimOf).Distinct().Select(claim => Encode(to => ClaimNameCommand.Write(to, claim)))];
+        byte[][] claims =
+        [
+            .. subscriptions.Select(ClaimOf).Distinct().Select(claim => Encode(to => ClaimNameCommand.Write(to, claim))),
+        ];
         foreach (int shard in Shards)
             Submit(shard, CommandType.ClaimName, claims);
         byte[][] puts = [.. subscriptions.Select(each => each.ToPutCommand(ClaimOf(each)))];
@@ -97,7 +106,11 @@ internal sealed class BillingCluster : IDisposable
     }
 
     public void SetPaused(int shard, bool isPaused) =>
-        Submit(shard, isPaused ? CommandType.Pause : CommandType.Resume, [TestCommands.OfQueue(Encoding.UTF8.GetBytes(Queues[shard]))]);
+        Submit(
+            shard,
+            isPaused ? CommandType.Pause : CommandType.Resume,
+            [TestCommands.OfQueue(Encoding.UTF8.GetBytes(Queues[shard]))]
+        );
 
     /// <summary>Gives a shard's queue a quota that no job fits into, or deletes that quota.</summary>
     public void SetFull(int shard, bool isFull)
@@ -110,7 +123,9 @@ internal sealed class BillingCluster : IDisposable
     public List<Bill> Collect(int shard)
     {
         byte[] lease = TestCommands.Lease(Encoding.UTF8.GetBytes(Queues[shard]), JobLimits.MaxJobsPerLease, leaseMs: 60_000);
-        ValueTask<CommandOutcome> leasing = Simulation.AwaitLeader(shard).Node!.LeaseAsync([new(new((ushort)shard), lease)], 0, default);
+        ValueTask<CommandOutcome> leasing = Simulation
+            .AwaitLeader(shard)
+            .Node!.LeaseAsync([new(new((ushort)shard), lease)], 0, default);
         CommandOutcome leased = Simulation.Await(leasing, "a lease");
         if (leased is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty })
             return [];
@@ -148,11 +163,15 @@ internal sealed class BillingCluster : IDisposable
         foreach (byte[][] chunk in commands.Chunk(1_000))
         {
             Node leader = Simulation.AwaitLeader(shard).Node!;
-            Task<CommandOutcome>[] sent = Array.ConvertAll(chunk, body => leader.SubmitAsync(new((ushort)shard), type, body).AsTask());
+            Task<CommandOutcome>[] sent = Array.ConvertAll(chunk, body =>
+                leader.SubmitAsync(new((ushort)shard), type, body).AsTask()
+            );
             outcomes.AddRange(Simulation.Await(new ValueTask<CommandOutcome[]>(Task.WhenAll(sent)), $"{type}"));
         }
 
-        Assert.All(outcomes, outcome => Assert.Equal((type, OutcomeKind.Applied, ResultCode.Ok), (type, outcome.Kind, outcome.Code)));
+        Assert.All(outcomes, outcome =>
+            Assert.Equal((type, OutcomeKind.Applied, ResultCode.Ok), (type, outcome.Kind, outcome.Code))
+        );
         return [.. outcomes];
     }
 

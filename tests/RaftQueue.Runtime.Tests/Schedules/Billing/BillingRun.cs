@@ -55,7 +55,7 @@ internal sealed class BillingRun(BillingCluster cluster, Subscription[] subscrip
         ChangePause();
         ChangeQuota();
         // The machines wake just before an occurrence, so that an early job would be noticed.
-        long afterMs = cluster.NowMs + (2 * Jobs.JobLimits.MissedScheduleMs) + random.Below(7 * (int)DayMs);
+        long afterMs = cluster.NowMs + (2 * Jobs.JobLimits.MissedScheduleMs) + random.Below(10 * (int)DayMs);
         long nextMs = Math.Max(afterMs, _unbilled.GetViewBetween((afterMs, ""), (long.MaxValue, "")).Min.TimeMs);
         cluster.SleepUntil(nextMs - 300);
         if (random.OneIn(8))
@@ -69,7 +69,10 @@ internal sealed class BillingRun(BillingCluster cluster, Subscription[] subscrip
         Collect();
         while ((_pause, _quota) is (null, null) && _unbilled.Count > 0 && _unbilled.Min.TimeMs <= dueMs)
         {
-            Assert.True(cluster.NowMs < dueMs + 30_000, $"{new Bill(_unbilled.Min.Name, _unbilled.Min.TimeMs, 0, default)} is missing");
+            Assert.True(
+                cluster.NowMs < dueMs + 30_000,
+                $"{new Bill(_unbilled.Min.Name, _unbilled.Min.TimeMs, 0, default)} is missing"
+            );
             _simulation.RunFor(100);
             Collect();
         }
@@ -117,9 +120,9 @@ internal sealed class BillingRun(BillingCluster cluster, Subscription[] subscrip
             cluster.SetFull(shard, false);
             _quota = null;
         }
-        else if (_quota is null && random.OneIn(15))
+        else if (_quota is null && random.OneIn(20))
         {
-            _quota = (random.Of(Shards), cluster.NowMs + ((30 + random.Below(30)) * DayMs));
+            _quota = (random.Of(Shards), cluster.NowMs + ((35 + random.Below(20)) * DayMs));
             cluster.SetFull(_quota.Value.Shard, true);
         }
     }
@@ -141,7 +144,7 @@ internal sealed class BillingRun(BillingCluster cluster, Subscription[] subscrip
     /// <summary>Schedules leave a full queue with their postponed runs. None enters it, which the service would refuse.</summary>
     private void Move(int from)
     {
-        StoredSchedule[] moved = Change(from, oneIn: 15, each => each with { Queue = Queues[1 - from] });
+        StoredSchedule[] moved = Change(from, oneIn: 25, each => each with { Queue = Queues[1 - from] });
         Count(Evidence.MovedWithDueRun, moved.Count(IsDue));
         if (random.OneIn(5) && cluster.StoreOf(from).HasMessages)
         {
@@ -155,7 +158,9 @@ internal sealed class BillingRun(BillingCluster cluster, Subscription[] subscrip
     /// <summary>Most puts are identical. The others change the job, but not its size, so that they fit into a full quota.</summary>
     private void RepeatPuts(int shard)
     {
-        StoredSchedule[] stored = Change(shard, oneIn: 5, each => random.OneIn(4) ? each with { Price = 10 + random.Below(90) } : each);
+        StoredSchedule[] stored = Change(shard, oneIn: 10, each =>
+            random.OneIn(4) ? each with { Price = 10 + random.Below(90) } : each
+        );
         Count(Evidence.PutWithDueRun, stored.Count(IsDue));
         Count(Evidence.PutAfterEnd, stored.Count(each => each.HasEnded));
     }

@@ -19,11 +19,13 @@ public sealed class BillingTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", "Long")]
-    public void EverySubscriptionIsBilledOncePerPeriodThroughFaults() =>
-        Replay.WithSeeds(1, nameof(BillingTests), seed =>
+    public void EverySubscriptionIsBilledOncePerPeriodThroughFaults() => Replay.WithSeeds(1, nameof(BillingTests), seed =>
         {
             var random = new Choices(seed);
-            Subscription[] subscriptions = [.. Enumerable.Range(0, Math.Max(500, TestRuns.Times(5_000))).Select(i => Create(i, random))];
+            Subscription[] subscriptions =
+            [
+                .. Enumerable.Range(0, Math.Max(500, TestRuns.Times(5_000))).Select(i => Create(i, random)),
+            ];
             AssertCalendarIsCovered(subscriptions);
             using var cluster = new BillingCluster(seed);
             var run = new BillingRun(cluster, subscriptions, random);
@@ -48,7 +50,10 @@ public sealed class BillingTests(ITestOutputHelper output)
         TimeZoneInfo zone = s_zones[number % s_zones.Length];
         long startMs = InstantOf(s_leapYear.AddDays(number % 366) + time, zone);
         int months = number % 23 == 0 ? random.Of(3, 12) : 1;
-        var subscription = new Subscription($"customer-{number}", zone, startMs, months) { Queue = random.Of(BillingCluster.Queues) };
+        var subscription = new Subscription($"customer-{number}", zone, startMs, months)
+        {
+            Queue = random.Of(BillingCluster.Queues),
+        };
 
         // The end is the first occurrence that must not fire, or just after the last that must, or between the two.
         (long lastMs, long excludedMs) = (subscription.TimeOf((36 / months) - 1), subscription.TimeOf(36 / months));

@@ -46,7 +46,13 @@ public sealed class ZoneChangeTests
 
         for (int period = 0; period <= Periods; period += random.OneIn(40) ? 18 : random.Below(3))
         {
-            long distanceMs = random.Of(0, 1, -1, random.Below(4 * (int)DayMs) - (2 * DayMs), random.Below(20 * (int)DayMs) - (10 * DayMs));
+            long distanceMs = random.Of(
+                0,
+                1,
+                -1,
+                random.Below(4 * (int)DayMs) - (2 * DayMs),
+                random.Below(20 * (int)DayMs) - (10 * DayMs)
+            );
             shard.AdvanceTo(subscription.TimeOf(period) + distanceMs);
             do
             {

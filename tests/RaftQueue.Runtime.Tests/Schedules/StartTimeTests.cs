@@ -3,7 +3,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Tests the occurrences of schedules that have a start: <see cref="MonthlyAnchor"/> and its use in <see cref="Recurrence"/>.</summary>
+/// <summary>Tests the occurrences of schedules that have a start.</summary>
 public sealed class StartTimeTests
 {
     private const long Hour = 3_600_000;

@@ -24,7 +24,7 @@ internal sealed class ScaleOptions(ParseResult result)
     /// <summary>Gets whether only a restart and a replacement under load are measured.</summary>
     public bool RecoveryOnly => result.GetValue<bool>("--recovery");
 
-    /// <summary>Gets whether only a <see cref="ScheduleComparison"/> runs, with as many schedules as there would be jobs.</summary>
+    /// <summary>Gets whether only a <see cref="ScheduleComparison"/> runs, with schedules in place of jobs.</summary>
     public bool SchedulesOnly => result.GetValue<bool>("--schedules");
 
     /// <summary>Gets the executable of an earlier build, if only a <see cref="DiskComparison"/> runs.</summary>

@@ -73,7 +73,7 @@ internal static class ScheduleComparison
             Call("POST", "/v1/cluster/checkpoint", "");
             long bytes = ResidentBytes;
             Console.WriteLine(
-                $"{count:N0} schedules: created in {seconds:0.0} s ({count / seconds:N0} per second on {Connections} connections); "
+                $"{count:N0} schedules: created in {seconds:0.0} s ({count / seconds:N0}/s on {Connections} connections); "
                     + $"resident memory {bytes >> 20:N0} MiB, or {(bytes - emptyBytes) / count:N0} more bytes per schedule"
             );
         }

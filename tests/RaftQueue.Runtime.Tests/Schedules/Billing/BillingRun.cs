@@ -155,7 +155,7 @@ internal sealed class BillingRun(BillingCluster cluster, Subscription[] subscrip
         cluster.AwaitMoves();
     }
 
-    /// <summary>Most puts are identical. The others change the job, but not its size, so that they fit into a full quota.</summary>
+    /// <summary>Most puts are identical. The others change the job but not its size, so they fit a full quota.</summary>
     private void RepeatPuts(int shard)
     {
         StoredSchedule[] stored = Change(shard, oneIn: 10, each =>

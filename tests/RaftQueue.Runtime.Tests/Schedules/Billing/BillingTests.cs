@@ -6,12 +6,12 @@ using static RaftQueue.Runtime.Tests.Subscription;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Bills 5,000 subscriptions, which start on every day of 2024, for three years each. See <see cref="BillingRun"/>.</summary>
+/// <summary>Bills 5,000 subscriptions, which start on every day of 2024, for three years each.</summary>
 public sealed class BillingTests(ITestOutputHelper output)
 {
     private static readonly DateTime s_leapYear = new(2024, 1, 1);
 
-    /// <summary>The first changes its clocks between 1:00 and 3:00, the second never, and the others between 2:00 and 3:00.</summary>
+    /// <summary>All but Kolkata change their clocks, between 1:00 and 3:00.</summary>
     private static readonly TimeZoneInfo[] s_zones = Array.ConvertAll(
         ["America/Los_Angeles", "Asia/Kolkata", "Europe/Berlin", "Australia/Adelaide", "Pacific/Auckland"],
         TimeZoneInfo.FindSystemTimeZoneById

@@ -6,7 +6,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>A monthly schedule. Its expected times come from <see cref="TimeZoneInfo"/>, and from no code of the product.</summary>
+/// <summary>A monthly schedule. Its expected times come from <see cref="TimeZoneInfo"/>, not from the product.</summary>
 internal sealed record Subscription(string Name, TimeZoneInfo Zone, long StartMs, int EveryMonths)
 {
     public const long DayMs = 86_400_000;

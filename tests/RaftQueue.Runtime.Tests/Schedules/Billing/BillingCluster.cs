@@ -88,12 +88,16 @@ internal sealed class BillingCluster : IDisposable
         NameClaim ClaimOf(Subscription each) => NameClaim.Of(NameClaim.BucketOf(Encoding.UTF8.GetBytes(each.Name)), _ballot);
     }
 
-    public void AwaitMoves() =>
-        Simulation.RunUntil(
-            () => Shards.All(shard => Simulation.Leader(shard) is not null && !StoreOf(shard).HasMessages),
-            "the moved schedules arrive",
-            everyMs: 10
-        );
+    /// <summary>A new leader may have a message in its log that it has not applied yet.</summary>
+    public void AwaitMoves()
+    {
+        Simulation.RunUntil(() => Shards.All(HasSentAll), "the moved schedules arrive", everyMs: 10);
+
+        bool HasSentAll(int shard) =>
+            Simulation.Leader(shard)?.Node!.Parts.Replica.Shards[shard] is { } leader
+            && leader.Link.AppliedIndex == leader.Raft.LastIndex
+            && !leader.Apply.Store.HasMessages;
+    }
 
     public StoredSchedule[] SchedulesOf(int shard)
     {

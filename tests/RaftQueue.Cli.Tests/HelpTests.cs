@@ -48,7 +48,9 @@ public sealed partial class HelpTests
     [InlineData("jobs q cancel --type a", "QUEUE before 'cancel'")]
     [InlineData("queues --server http://127.0.0.1:1 purge q", "--server before 'purge'")]
     public void InputBeforeASubcommandIsRejected(string line, string error) =>
-        Assert.Contains(RaftQueueCommand.Build([]).Parse(line).Errors, one => one.Message.StartsWith(error, StringComparison.Ordinal));
+        Assert.Contains(RaftQueueCommand.Build([]).Parse(line).Errors, one =>
+            one.Message.StartsWith(error, StringComparison.Ordinal)
+        );
 
     [Theory]
     [InlineData("job change", "<ID> [<PAYLOAD>] [options]")]

@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs;
 
 internal sealed partial class Enqueues
 {
-    /// <summary>Creates a schedule's job once for each run, or not at all, and lists the jobs in <paramref name="view"/>.</summary>
+    /// <summary>Creates a schedule's job for all runs or for none, and lists the jobs in <paramref name="view"/>.</summary>
     /// <param name="body">The schedule's <see cref="EnqueueCommand"/>.</param>
     public ResultCode Backfill(ReadOnlySpan<byte> body, Occurrence[] runs, BackfillView view)
     {

@@ -70,10 +70,12 @@ internal sealed partial class RecurringJobs
     /// </summary>
     private bool Redefine(ref ScheduleRecord schedule, scoped in PutScheduleCommand command)
     {
-        byte[] stored = _schedules.ReadSpec(schedule);
-        if (_state.Gates.HasScheduleConditions && !command.EncodedSpec.SequenceEqual(stored))
+        scoped ScheduleSpec before = SpecOf(schedule);
+        // A read shows a missing zone as UTC, and writing back what was read is no change.
+        if (_state.Gates.HasScheduleConditions && before.IsInUtc && command.Spec.IsInUtc)
+            before.TimeZone = command.Spec.TimeZone;
+        if (_state.Gates.HasScheduleConditions && !before.IsSameAs(command.Spec))
             schedule.Tag = ScheduleCondition.TagOf(_state.Shard, ++_state.Root.LastSequence);
-        ScheduleSpec before = Schedules.Decode(stored);
         bool isRetimed = !before.HasSameTiming(command.Spec);
         bool changesOnlyZone = isRetimed && (before with { TimeZone = command.Spec.TimeZone }).HasSameTiming(command.Spec);
         if (changesOnlyZone && _state.Gates.KeepsMonthsAcrossZones && IsMonthly(schedule, before))

@@ -50,14 +50,15 @@ public ref struct ScheduleSpec
     /// </summary>
     internal readonly long StepMs => StartAtMs is null ? EveryMs ?? 1 : 1;
 
+    internal readonly bool IsInUtc => TimeZone.IsEmpty || TimeZone.SequenceEqual("UTC"u8);
+
     private readonly bool HasValidTiming =>
-        (Cron.IsEmpty, EveryMs, EveryMonths, StartAtMs)
-            is
-                (false, null, null, _)
-                or
-                (true, >= MinEveryMs, null, _)
-                or
-                (true, null, not null, not null)
+        (Cron.IsEmpty, EveryMs, EveryMonths) switch
+        {
+            (false, null, null) or (true, >= MinEveryMs, null) => true,
+            (true, null, not null) => StartAtMs is not null,
+            _ => false,
+        }
         && StartAtMs is null or > 0
         && EndAtMs is null or > 0;
 
@@ -110,6 +111,12 @@ public ref struct ScheduleSpec
         && EveryMonths == other.EveryMonths
         && StartAtMs == other.StartAtMs
         && DayMatch == other.DayMatch;
+
+    internal readonly bool IsSameAs(scoped in ScheduleSpec other) =>
+        HasSameTiming(other)
+        && (EndAtMs, Missed, SkipsOverlap) == (other.EndAtMs, other.Missed, other.SkipsOverlap)
+        && Job.SequenceEqual(other.Job)
+        && Enqueue.SequenceEqual(other.Enqueue);
 
     private bool TryReadFields(scoped ref MessagePackReader reader) =>
         reader.TryReadStringOrNil(JobLimits.MaxCronBytes, out Cron)

@@ -15,11 +15,11 @@ internal sealed class RecentEvents(LogIndex since)
     /// </summary>
     public const int Capacity = 32_768;
 
-    private const int QueueBuckets = 2_048;
+    private const int BucketBits = 11;
 
     // The index of the last entry with an event of a queue, by the hash of its name. It spares a quiet queue's watchers the
     // events of all others.
-    private readonly LogIndex[] _lastByQueue = new LogIndex[QueueBuckets];
+    private readonly LogIndex[] _lastByQueue = new LogIndex[1 << BucketBits];
     private readonly EventPosition _start = EventPosition.EndOf(since);
     private JobEvent[] _ring = new JobEvent[256]; // the length is a power of two, so that indexing needs no division
     private long _first; // _first and _end delimit the buffered events, which are numbered from process startup.
@@ -74,7 +74,8 @@ internal sealed class RecentEvents(LogIndex since)
     public bool IsQuietAfter(EventPosition position, ReadOnlySpan<byte> queue) =>
         !queue.IsEmpty && position >= _start && position >= EventPosition.EndOf(LastOf(queue));
 
-    private ref LogIndex LastOf(ReadOnlySpan<byte> queue) => ref _lastByQueue[Crc32C.Compute(queue) / (uint.MaxValue / QueueBuckets + 1)];
+    /// <summary>The low bits of the checksum select the shard, so the high ones select the bucket.</summary>
+    private ref LogIndex LastOf(ReadOnlySpan<byte> queue) => ref _lastByQueue[Crc32C.Compute(queue) >> (32 - BucketBits)];
 
     private ref JobEvent At(long number) => ref _ring[number & (_ring.Length - 1)];
 

@@ -64,7 +64,7 @@ class ScheduleTests(Case):
         job = {"type": "bill", "headers": {"a": "b"}, "retry": raftqueue.Backoff("fixed"), "overlap": "skip", "missed": "skip"}
         for payload, timing in [
             ({"id": 2**63, "note": None}, {}),
-            (b"\xff", {"every_months": None, "cron": "0 9 1-7 * MON", "day_match": "both"}),
+            (b"\xff", {"every_months": None, "time_zone": None, "cron": "0 9 1-7 * MON", "day_match": "both"}),
             (None, {"every_months": None, "time_zone": None, "every": timedelta(days=1)}),
         ]:
             with self.subTest(payload):

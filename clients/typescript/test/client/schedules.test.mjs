@@ -44,7 +44,7 @@ describe("schedules", { concurrency: true }, () => {
 
   for (const [kind, payload, timing] of [
     ["a long integer", { id: JSON.rawJSON("9223372036854775807"), note: null }, monthly],
-    ["a binary payload", Uint8Array.of(255), { ...monthly, everyMonths: undefined, cron: "0 9 1-7 * MON", dayMatch: "both" }],
+    ["a binary payload", Uint8Array.of(255), { startAt: monthly.startAt, cron: "0 9 1-7 * MON", dayMatch: "both" }],
     ["no payload", undefined, { everyMs: 86_400_000, startAt: monthly.startAt }],
   ]) {
     test(`an update keeps everything else, with ${kind}`, async () => {

@@ -38,12 +38,20 @@ public sealed record PlainSchedule
     }
 
     internal bool IsSameDefinition(PlainSchedule other) =>
-        (Source ?? Encode(ToSpec())).SequenceEqual(other.Source ?? Encode(other.ToSpec()));
+        TimeZone == other.TimeZone && EncodeWithoutZone().SequenceEqual(other.EncodeWithoutZone());
 
     /// <summary>Returns whether both have the same occurrences, given the same zone and end.</summary>
     internal bool HasSamePattern(PlainSchedule other) =>
         (Cron, DayMatch, EveryMs, EveryMonths, StartAtMs)
         == (other.Cron, other.DayMatch, other.EveryMs, other.EveryMonths, other.StartAtMs);
+
+    private byte[] EncodeWithoutZone() =>
+        Encode(
+            (Source is not null && ScheduleSpec.TryRead(Source, out ScheduleSpec read) ? read : ToSpec()) with
+            {
+                TimeZone = [],
+            }
+        );
 
     private ScheduleSpec ToSpec()
     {

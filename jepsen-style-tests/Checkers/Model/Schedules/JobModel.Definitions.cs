@@ -66,6 +66,8 @@ public sealed partial class JobModel
     {
         PlainSchedule before = schedule.Spec;
         schedule.Spec = spec;
+        if (Gates.HasScheduleConditions && (before.TimeZone ?? "UTC") == (spec.TimeZone ?? "UTC"))
+            before = before with { TimeZone = spec.TimeZone };
         if (Gates.HasScheduleConditions && !spec.IsSameDefinition(before))
             schedule.Tag = ScheduleCondition.TagOf(Shard, ++_sequence);
         bool keepsPattern = spec.HasSamePattern(before);

@@ -138,6 +138,20 @@ public sealed class ScheduleBoundsTests
         );
 
     [Fact]
+    public Task WritingBackTheDefaultZoneIsNoChange() =>
+        RunAsync(node =>
+        {
+            const string Timing = "'cron':'* * * * *','missed':'all'";
+            string? tag = (string?)node.Put(Timing)["etag"];
+            node.Ok("PUT /v1/quotas/$a", "{'maxBytes':1}");
+            node.AdvanceTo(At(130));
+            node.Send("DELETE /v1/quotas/$a");
+            Assert.Equal(tag, (string?)node.Put($"{Timing},'timeZone':'UTC'")["etag"]);
+            node.AdvanceTo(At(170));
+            Assert.Equal([60, 120], node.FiredSeconds());
+        });
+
+    [Fact]
     public Task AScheduleCanEndBeforeItsFirstRun() =>
         RunAsync(node =>
         {

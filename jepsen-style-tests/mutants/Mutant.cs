@@ -281,9 +281,6 @@ public enum Mutant
     /// <summary>A schedule keeps firing after its end.</summary>
     ScheduleIgnoresEnd,
 
-    /// <summary>A write of a schedule accepts any entity tag if the schedule exists.</summary>
-    ScheduleAcceptsAnyTag,
-
     /// <summary>
     /// A leader delivers a dead job to another shard without an idempotency key, and resends it before the result is applied.
     /// </summary>

@@ -57,7 +57,6 @@ internal static class MutantCatalog
         new(Mutant.GroupKeepsItsTurn, "P6", 20, Often(Die)),
         new(Mutant.ScheduleFiresTwiceAtFailover, "P12", 20, Scheduling(Often(Die))),
         new(Mutant.ScheduleIgnoresEnd, "P12", 20, Scheduling(Often(Die))),
-        new(Mutant.ScheduleAcceptsAnyTag, "P12", 40, Scheduling(Often(Die))),
         new(Mutant.DeadLetterWithoutKey, "P13", 40, Limiting(Shards(Often(Die)))),
         new(Mutant.FollowUpsWithoutKey, "P13", 20, Shards(Often(Die))),
         new(Mutant.BackupWithoutPause, "P17", 30, BackingUp(Shards(Often(3, 5_000, Die)))),

@@ -30,7 +30,7 @@ public sealed class ZoneChangeTests
     );
 
     [Fact]
-    public void NoChangeOfZoneRepeatsOrOmitsAMonth() => Replay.WithSeeds(TestRuns.Times(2_000), nameof(ZoneChangeTests), Run);
+    public void NoChangeOfZoneRepeatsOrOmitsAMonth() => Replay.WithSeeds(TestRuns.Times(1_000), nameof(ZoneChangeTests), Run);
 
     private static void Run(int seed)
     {

@@ -112,7 +112,7 @@ public sealed partial class JobModel
     private void ChangeTime(ModelJob job, long runAt)
     {
         job.Retrying = false;
-        job.KeepsPlace &= runAt <= Now && job.Fence != 0;
+        job.KeepsPlace &= runAt <= Now && (job.Fence != 0 || job.HasEverFinished);
         WaitUntil(job, runAt, retry: false);
         // If a worker releases an expired lease of this job later, the job's due time is restored from this field, so it must
         // hold the new time too.

@@ -408,7 +408,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private void Finish(ModelJob job, JobState state, JobReason reason)
     {
         RemoveFromLists(job);
-        (job.State, job.KeepsPlace) = (state, false);
+        (job.State, job.KeepsPlace, job.HasEverFinished) = (state, false, true);
         Lines.Leave(job);
         if (!Places.TryHold(job, reason))
             LeaveGroup(job);

@@ -299,7 +299,8 @@ internal sealed class JobCommands(
         states.DisarmExpiry(slot, ref job);
         job.Priority = (byte)priority;
         job.RunAt = runAt;
-        job.KeepsPlace &= runAt <= _entry.Now && job.Fence != 0; // A job that was never attempted joins the end of its group.
+        // A job that was only displaced, and so has neither been leased nor died, joins the end of its group.
+        job.KeepsPlace &= runAt <= _entry.Now && !job.Run.IsNone;
         if (job.LastEnd is LeaseEnd.Expiry or LeaseEnd.NackAllowingAck)
             // After a lease has expired, `Time` holds the due time that is restored if the worker still releases the job. Update
             // it too, so that a late release does not undo the new due time.

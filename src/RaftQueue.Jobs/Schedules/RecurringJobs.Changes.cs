@@ -22,6 +22,13 @@ internal sealed partial class RecurringJobs
         bool created = slot == 0;
         if (CheckWrite(slot, command.Condition) is not ResultCode.Ok and var refused)
             return refused;
+        if (
+            !created
+            && _schedules.Load(slot) is var stored
+            && Revives(stored, command.Spec)
+            && !stored.CanSkipFrom(stored.EndAtMs)
+        )
+            return ResultCode.ScheduleIsBehind;
         if (!created && !command.Envelope.Claim.IsNone && TryMove(slot, command))
             return ResultCode.Ok;
         if (created && !HasRoom(_state.Caller.IsRestricted ? _state.Caller.Queues : QueuePatterns.All))
@@ -84,12 +91,15 @@ internal sealed partial class RecurringJobs
             schedule.ClearTimes(_entry.Now);
 
         // The occurrences since an end that has passed were never due, so a later end does not bring them back.
-        long endMs = schedule.EndAtMs;
-        if (endMs != 0 && endMs <= _entry.Now && !(command.Spec.EndAtMs <= endMs))
-            schedule.Skip(endMs, _entry.Now, command.Spec.StepMs);
+        if (Revives(schedule, command.Spec))
+            schedule.Skip(schedule.EndAtMs, _entry.Now, command.Spec.StepMs);
         schedule.EndAtMs = command.Spec.EndAtMs ?? 0;
         return isRetimed;
     }
+
+    /// <summary>Returns whether a new definition extends an end that has passed.</summary>
+    private bool Revives(in ScheduleRecord schedule, scoped in ScheduleSpec spec) =>
+        schedule.EndAtMs != 0 && schedule.EndAtMs <= _entry.Now && (spec.EndAtMs ?? long.MaxValue) > schedule.EndAtMs;
 
     /// <summary>A cron expression counts once it has fired, if its stored times are all a month or more apart.</summary>
     private bool IsMonthly(in ScheduleRecord schedule, scoped in ScheduleSpec spec)

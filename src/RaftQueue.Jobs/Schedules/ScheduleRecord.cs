@@ -129,17 +129,17 @@ internal struct ScheduleRecord
         times[(Count = kept)..].Clear();
     }
 
-    /// <summary>
-    /// Omits the runs of a period. If earlier runs are still unknown, the period is stored until they are known. There is room
-    /// for one period, and the runs of a second one fire, because a run that is due must not be lost.
-    /// </summary>
+    /// <summary>There is room for one period without runs, so another must adjoin it.</summary>
+    public readonly bool CanSkipFrom(long fromMs) => SkipFromMs == 0 || fromMs <= SkipThroughMs + 1;
+
+    /// <summary>Omits the runs of a period. If earlier runs are unknown, the period is stored until they are known.</summary>
     /// <param name="stepMs">See <see cref="ScheduleSpec.StepMs"/>.</param>
     public void Skip(long fromMs, long throughMs, long stepMs)
     {
         RemoveTimes(fromMs, throughMs);
         if (KnownThroughMs >= fromMs - 1)
             Advance(throughMs, stepMs);
-        else if (SkipFromMs == 0 || fromMs <= SkipThroughMs + 1)
+        else
             (SkipFromMs, SkipThroughMs) = (SkipFromMs == 0 ? fromMs : Math.Min(fromMs, SkipFromMs), throughMs);
     }
 

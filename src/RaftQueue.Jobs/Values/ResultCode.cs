@@ -62,6 +62,9 @@ public enum ResultCode : byte
     /// <summary>The jobs of a backfill exceed <see cref="JobLimits.MaxBackfillBytes"/>.</summary>
     BackfillTooLarge = 28,
 
+    /// <summary>A schedule's end has passed again while it still owes runs from before an earlier end.</summary>
+    ScheduleIsBehind = 29,
+
     /// <summary>
     /// A backup has paused the exchange of messages with other shards. The sending node retries, so clients never see this code.
     /// </summary>

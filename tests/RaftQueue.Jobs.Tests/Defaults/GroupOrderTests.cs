@@ -120,6 +120,25 @@ public sealed class GroupOrderTests
     }
 
     [Fact]
+    public void ARetriedJobThatWasNeverLeasedKeepsItsPlaceWhenItIsMadeDueNow()
+    {
+        using var q = new DefaultsShard();
+        JobId expired = q.Enqueue(
+            new PlainJob
+            {
+                Payload = "1",
+                Group = "g",
+                ExpireAfterMs = 1_000,
+            }
+        );
+        Events(q, 2, 3);
+        q.Wait(days: 1);
+        Assert.Equal(ResultCode.Ok, q.Retry(expired));
+        q.Run(CommandType.Change, Bodies.Change(expired, ChangedFields.Schedule, new PlainJob { DelayMs = 0 }));
+        Assert.Equal("1 2 3", q.Drain());
+    }
+
+    [Fact]
     public void ADisplacedJobJoinsTheEndOfItsGroupWhenItGetsANewDueTime()
     {
         using var q = new DefaultsShard();

@@ -19,6 +19,9 @@ public sealed partial class JobModel
         if (BeginWrite(name, key, condition, mayCreate: true) is { } response)
             return response;
         bool created = !_schedules.TryGetValue(name, out ModelSchedule? schedule);
+        // A schedule remembers one gap, so an end that has passed after that gap cannot be extended yet.
+        if (schedule is { Gap: { } gap, Spec.EndAtMs: { } end } && end > gap.Through + 1 && end <= Now && !(spec.EndAtMs <= end))
+            return Head(ResultCode.ScheduleIsBehind);
         if (!created && !claim.IsNone && !IsOwn(spec.Queue))
             return Accept(key, Rows([$"{false} {MoveSchedule(schedule!, spec, claim)}"]));
         bool createsQueue = Queue(spec.Queue) is null;
@@ -124,7 +127,7 @@ public sealed partial class JobModel
 
     /// <summary>
     /// Omits the occurrences from a passed end until now. Those before the end are still owed, so if some of them are unknown,
-    /// the gap is remembered. A schedule remembers one gap.
+    /// the gap is remembered.
     /// </summary>
     private void OmitSince(ModelSchedule schedule, long end)
     {
@@ -133,7 +136,7 @@ public sealed partial class JobModel
             ContinueAfter(schedule, Now);
         else if (schedule.Gap is not { } earlier)
             schedule.Gap = (end, Now);
-        else if (end <= earlier.Through + 1)
+        else
             schedule.Gap = (Math.Min(end, earlier.From), Now);
     }
 

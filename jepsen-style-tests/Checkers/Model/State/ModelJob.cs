@@ -126,6 +126,8 @@ public sealed class ModelJob
     /// <summary>Whether the job goes before the later jobs of its group that have not started.</summary>
     public bool KeepsPlace { get; set; }
 
+    public bool HasEverFinished { get; set; }
+
     /// <summary>Whether the job is dead, and its group waits for it.</summary>
     public bool HoldsGroup => State == JobState.Dead && HasGroupSlot;
 

@@ -169,6 +169,10 @@ internal static class Outcomes
                 "The cluster has reached its capacity. New work is rejected until jobs are finished or deleted. "
                     + "Dead jobs count too."
             ),
+            ResultCode.ScheduleIsBehind => new Problem(
+                ProblemCode.WrongState,
+                "The schedule still has to enqueue occurrences from before an earlier end. Extend it when it has caught up."
+            ),
             ResultCode.BackfillTooLarge => new Problem(
                 ProblemCode.PayloadTooLarge,
                 $"The jobs exceed {JobLimits.MaxBackfillBytes >> 20} MiB together. Backfill the period in parts."

@@ -138,6 +138,25 @@ public sealed class ScheduleBoundsTests
         );
 
     [Fact]
+    public Task ASecondPassedEndIsExtendedOnlyAfterTheBacklogOfTheFirst() =>
+        RunAsync(node =>
+        {
+            string timing = $"'everyMs':100000,'startAt':'{At(100)}','missed':'all'";
+            node.Put($"{timing},'endAt':'{At(4_050)}'");
+            node.Ok("PUT /v1/quotas/$a", "{'maxBytes':1}");
+            node.AdvanceTo(At(4_950));
+            node.Put($"{timing},'endAt':'{At(5_050)}'");
+            node.AdvanceTo(At(5_950));
+            Assert.Equal("wrong_state", node.Send("PUT /v1/schedules/s", $"{{'queue':'$a',{timing}}}").Code);
+
+            node.Send("DELETE /v1/quotas/$a");
+            node.AdvanceTo(At(6_950));
+            node.Put(timing);
+            node.AdvanceTo(At(7_050));
+            Assert.Equal([.. Enumerable.Range(1, 40).Select(run => run * 100L), 5_000, 7_000], node.FiredSeconds());
+        });
+
+    [Fact]
     public Task WritingBackTheDefaultZoneIsNoChange() =>
         RunAsync(node =>
         {

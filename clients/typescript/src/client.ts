@@ -253,7 +253,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   }
 
   /**
-   * Changes some settings of a schedule that was read, and keeps its other settings and its job. Needs cluster version 5.
+   * Changes the settings, queue or payload of a schedule that was read, and keeps the rest. Needs cluster version 5.
    *
    * @throws `RequestFailedError` with the code `version_mismatch` if the schedule has been changed or deleted since it was read,
    * or `forbidden` if its payload was hidden from the token.

@@ -3,6 +3,8 @@ import type { ApiRequest } from "./transport.js";
 import type { PutScheduleOptions, Schedule, ScheduleChanges } from "./types/schedules.js";
 import { decodePayload, encodeJob, requireFinite, segment } from "./wire.js";
 
+type Setting = Exclude<keyof ScheduleChanges, "queue" | "payload">;
+
 const SETTINGS = Object.keys({
   cron: true,
   everyMs: true,
@@ -13,7 +15,7 @@ const SETTINGS = Object.keys({
   endAt: true,
   missed: true,
   overlap: true,
-} satisfies Record<keyof ScheduleChanges, true>) as (keyof ScheduleChanges)[];
+} satisfies Record<Setting, true>) as Setting[];
 
 export const schedulePath = (name: string) => `v1/schedules/${segment(name)}`;
 
@@ -36,9 +38,9 @@ function withExactIntegers(value: unknown): unknown {
 }
 
 /** Returns the whole definition of a schedule that was read, with some of its settings changed. */
-export function encodeChangedSchedule(schedule: Schedule, changes: ScheduleChanges): string {
+export function encodeChangedSchedule(schedule: Schedule, { queue, payload, ...changes }: ScheduleChanges): string {
   const unknown = Object.keys(changes).find((name) => !(SETTINGS as string[]).includes(name));
-  if (unknown !== undefined) throw new TypeError(`${unknown} cannot be updated. The settings are: ${SETTINGS.join(", ")}.`);
+  if (unknown !== undefined) throw new TypeError(`${unknown} cannot be updated. Pass queue, payload, ${SETTINGS.join(", ")}.`);
   if (schedule.payloadHidden) {
     const message = `Updating the schedule ${schedule.name} would remove its payload, which the token may not read.`;
     throw new RequestFailedError(message, { code: "forbidden" });
@@ -47,8 +49,8 @@ export function encodeChangedSchedule(schedule: Schedule, changes: ScheduleChang
     throw new RequestFailedError("Updating a schedule needs cluster version 5.", { code: "upgrade_required" });
   }
   const settings = SETTINGS.map((name) => [name, changes[name] === null ? undefined : (changes[name] ?? schedule[name])]);
-  const job = { ...schedule.job, payload: withExactIntegers(schedule.job.payload) };
-  return encodeSchedule({ ...Object.fromEntries(settings), queue: schedule.queue, job });
+  const job = { ...schedule.job, payload: payload === undefined ? withExactIntegers(schedule.job.payload) : payload };
+  return encodeSchedule({ ...Object.fromEntries(settings), queue: queue ?? schedule.queue, job });
 }
 
 /** Returns a write with the condition of its options. */

@@ -86,7 +86,7 @@ internal sealed partial class RecurringJobs
         bool isRetimed = !before.HasSameTiming(command.Spec);
         bool changesOnlyZone = isRetimed && (before with { TimeZone = command.Spec.TimeZone }).HasSameTiming(command.Spec);
         if (changesOnlyZone && _state.Gates.KeepsMonthsAcrossZones && IsMonthly(schedule, before))
-            KeepMonth(ref schedule);
+            KeepMonth(ref schedule, command.Spec.EndAtMs);
         else if (isRetimed)
             schedule.ClearTimes(_entry.Now);
 
@@ -124,14 +124,21 @@ internal sealed partial class RecurringJobs
 
     /// <summary>
     /// Lets a new zone continue with the first month that has not fired. An occurrence keeps its time if the new zone could move
-    /// it into the past or revive an ended schedule.
+    /// it into the past or across the end, and so do those before it.
     /// </summary>
-    private void KeepMonth(ref ScheduleRecord schedule)
+    private void KeepMonth(ref ScheduleRecord schedule, long? endMs)
     {
         if (schedule.Count == 0)
             return;
         long firstMs = schedule.Times[0];
-        schedule.RemoveTimes(Math.Max(_entry.Now + ZoneShiftMs, schedule.HasEnded ? firstMs : 0) + 1, long.MaxValue);
+        long keptThroughMs = _entry.Now + ZoneShiftMs;
+        foreach (long time in ((ReadOnlySpan<long>)schedule.Times)[..schedule.Count])
+        {
+            if (time - endMs is >= -ZoneShiftMs and <= ZoneShiftMs)
+                keptThroughMs = Math.Max(keptThroughMs, time);
+        }
+
+        schedule.RemoveTimes(keptThroughMs + 1, long.MaxValue);
         schedule.KnownThroughMs =
             schedule.Count == 0
                 ? firstMs - ZoneShiftMs

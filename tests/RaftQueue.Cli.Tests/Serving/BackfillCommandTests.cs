@@ -79,6 +79,7 @@ public sealed class BackfillCommandTests(LocalCluster cluster) : IClassFixture<L
     [InlineData("idle --from now --to 2090-01-01T00:00", 2, "future")]
     [InlineData("idle --from none --to now", 2, "not a valid time")]
     [InlineData("idle --to now", 2, "--from")]
+    [InlineData("idle --from 2026-01-01T00:00Z --to now --idempotency-key k", 2, "fixed time")]
     [InlineData($"idle {Range} --yes --idempotency-key=", 2, "Idempotency-Key")]
     [InlineData($"idle {Range} --yes --idempotency-key é", 2, "ASCII")]
     public async Task NothingIsAskedIfThereIsNothingToEnqueue(string arguments, int code, string expected)

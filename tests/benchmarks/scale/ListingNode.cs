@@ -14,7 +14,8 @@ internal class ListingNode : IDisposable
     private static int s_started;
 
     private readonly ProcessNode _node;
-    private readonly HttpSocket _socket;
+    private HttpSocket _socket;
+    private long _usedAt = Stopwatch.GetTimestamp();
 
     public ListingNode(ScaleOptions options, string program, string name)
     {
@@ -63,11 +64,24 @@ internal class ListingNode : IDisposable
     /// <param name="socket">The connection of another thread, if any.</param>
     protected JsonElement Call(string method, string path, string body, HttpSocket? socket = null)
     {
-        socket ??= _socket;
+        socket ??= OwnSocket();
         int status = socket.Exchange(HttpSocket.Request(_node.Address, method, path, token: null, Encoding.UTF8.GetBytes(body)));
         return status < 300
             ? JsonElement.Parse(socket.Body.Length == 0 ? "{}"u8 : socket.Body)
             : throw new IOException($"{method} {path} returned {status}: {Encoding.UTF8.GetString(socket.Body)}");
+    }
+
+    /// <summary>The node closes a connection that stays idle while a node is filled.</summary>
+    private HttpSocket OwnSocket()
+    {
+        if (Stopwatch.GetElapsedTime(_usedAt) > TimeSpan.FromSeconds(5))
+        {
+            _socket.Dispose();
+            _socket = Connect();
+        }
+
+        _usedAt = Stopwatch.GetTimestamp();
+        return _socket;
     }
 
     private double CpuMs(Action call)

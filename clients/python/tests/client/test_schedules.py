@@ -60,6 +60,12 @@ class ScheduleTests(Case):
         self.assertEqual([4], self.payloads())
         await self.fails("schedule_not_found", client.delete_schedule(name, if_match="*"))
 
+    async def test_an_update_changes_the_queue_and_the_payload(self):
+        before = await self.put(b"\xff", type="bill", end_at=JANUARY.replace(year=2099))
+        after = await self.client.update_schedule(before, queue=f"{self.name}.gold", payload={"plan": "gold"})
+        job = {"type": "bill", "payload": {"plan": "gold"}}
+        self.assertEqual({**before.raw, "queue": f"{self.name}.gold", "job": job, "etag": after.etag}, after.raw)
+
     async def test_an_update_keeps_everything_else(self):
         job = {"type": "bill", "headers": {"a": "b"}, "retry": raftqueue.Backoff("fixed"), "overlap": "skip", "missed": "skip"}
         for payload, timing in [

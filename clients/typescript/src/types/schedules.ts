@@ -46,7 +46,11 @@ export type NewSchedule<Jobs = AnyJobs> = (CronTiming | IntervalTiming | Monthly
 };
 
 /** A setting that is `null` is removed, and one that is absent is kept. */
-export type ScheduleChanges = { [Name in Exclude<keyof NewSchedule, "queue" | "job">]?: NewSchedule[Name] | null };
+export type ScheduleChanges = { [Name in Exclude<keyof NewSchedule, "queue" | "job">]?: NewSchedule[Name] | null } & {
+  queue?: string;
+  /** Replaces the payload of the job, which keeps its type and its options. */
+  payload?: unknown;
+};
 
 /** A condition that does not hold fails the call with the code `version_mismatch`. Conditions need cluster version 5. */
 export interface ScheduleWriteOptions extends WriteOptions {

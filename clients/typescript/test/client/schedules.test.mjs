@@ -63,6 +63,13 @@ describe("schedules", { concurrency: true }, () => {
     });
   }
 
+  test("an update changes the queue and the payload", async () => {
+    const [name, payload] = [uniqueName(), { plan: "gold" }];
+    const before = await client.putSchedule(name, { ...monthly, queue: name, job: { type: "bill", payload: Uint8Array.of(1) } });
+    const after = await client.updateSchedule(before, { queue: `${name}.gold`, payload });
+    assert.deepEqual(after, { ...before, queue: `${name}.gold`, job: { type: "bill", payload }, etag: after.etag });
+  });
+
   test("an update does not remove a hidden payload", async () => {
     const before = await put(uniqueName(), "secret");
     const { token } = await api("POST", "tokens", {

@@ -77,7 +77,7 @@ public sealed partial class JobModel
         bool keepsZone = spec.TimeZone == before.TimeZone;
         if (keepsPattern && !keepsZone && Gates.KeepsMonthsAcrossZones && IsMonthly(schedule))
         {
-            ChangeZone(schedule, before.EndAtMs);
+            ChangeZone(schedule, spec.EndAtMs);
         }
         else if (!keepsPattern || !keepsZone)
         {
@@ -112,14 +112,15 @@ public sealed partial class JobModel
         );
 
     /// <summary>
-    /// An occurrence within five days keeps its time, and so does the first one after the end if none precedes it. The new zone
+    /// An occurrence within five days of now or of the end keeps its time, and so do the earlier ones. The new zone
     /// continues with the next month. Its occurrence is less than five days from that in the old zone.
     /// </summary>
     private void ChangeZone(ModelSchedule schedule, long? end)
     {
         if (schedule.Times is not [var first, ..])
             return;
-        schedule.Times.RemoveAll(time => time - Now > FiveDaysMs && !(time == first && first >= end));
+        long nearEnd = schedule.Times.LastOrDefault(time => end is { } at && Math.Abs(time - at) <= FiveDaysMs);
+        schedule.Times.RemoveAll(time => time - Now > FiveDaysMs && time > nearEnd);
         schedule.KnownThrough = schedule.Times is [.., var kept] ? kept + FiveDaysMs : first - FiveDaysMs;
         string pattern = schedule.Spec.EveryMonths is null ? "an expression" : "an anchor";
         Coverage.Add($"new zones of {pattern} that {(schedule.Times.Count > 0 ? "kept" : "moved")} the next occurrence");

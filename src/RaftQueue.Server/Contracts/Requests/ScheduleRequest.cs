@@ -167,7 +167,7 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
                 "Is required with everyMonths, which repeats its day and time."
             ),
             _ when _startAtMs >= MaxStartMs => ("startAt", "Must be before the year 2400."),
-            _ when _endAtMs < _startAtMs => ("endAt", "Must not be before startAt."),
+            _ when _endAtMs < _startAtMs => ("endAt", "Must not be before startAt. To allow no run, set it to startAt."),
             _ when _zone is not null && ZoneDatabase.IsMachineSpecific(_zone) => (
                 "timeZone",
                 $"{_zone} can differ between nodes. Use an IANA name, such as Europe/Berlin."

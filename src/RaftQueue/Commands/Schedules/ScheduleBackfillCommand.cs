@@ -44,6 +44,8 @@ internal static class ScheduleBackfillCommand
     {
         string name = SchedulesCommand.NameOf(run);
         (ScheduleTime from, ScheduleTime to) = (run.Parsed.GetValue(From)!, run.Parsed.GetValue(To)!);
+        if (run.Parsed.GetValue(Key) is not null && to.Text == "now")
+            throw new UsageException("--idempotency-key needs a fixed time for --to, because a repetition has another 'now'.");
 
         // Reading the schedule needs the read role, so it is done only for its zone.
         string? zone = from.IsWallTime || to.IsWallTime ? (await run.Client.GetScheduleAsync(name))?.TimeZone : null;

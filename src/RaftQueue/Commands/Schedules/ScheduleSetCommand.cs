@@ -141,7 +141,7 @@ internal static class ScheduleSetCommand
         if (current is { PayloadHidden: true })
             return ExitCode.Fail(
                 $"the token may not see the payload and headers of schedule {name}, so an update would erase them. "
-                    + "Use a token that was created with --payloads, or delete the schedule and set it again."
+                    + "Use a token that was created with --payloads."
             );
         NewSchedule schedule = Changed(run.Parsed, current?.ToNewSchedule() ?? New(run.Parsed, name));
 

@@ -156,6 +156,20 @@ public sealed class ScheduleBoundsTests
             Assert.Equal([.. Enumerable.Range(1, 40).Select(run => run * 100L), 5_000, 7_000], node.FiredSeconds());
         });
 
+    [Theory]
+    [InlineData("2026-07-20T08:00:00Z", "2027-02-20T09:00:00Z", "Europe/Berlin", "UTC", 1)]
+    [InlineData("2026-07-20T08:00:00Z", "2027-01-20T09:00:00Z", "Europe/Berlin", "UTC", 0)]
+    [InlineData("2026-11-30T20:00:00Z", "2027-03-31T00:00:00Z", "UTC", "Asia/Tokyo", 3)]
+    public Task AChangeOfZoneMovesNoMonthAcrossTheEnd(string start, string end, string before, string after, int runs) =>
+        RunAsync(node =>
+        {
+            string timing = $"'everyMonths':1,'startAt':'{start}','endAt':'{end}'";
+            Assert.Equal(runs, node.Put($"{timing},'timeZone':'{before}'")["nextRuns"]!.AsArray().Count);
+            node.Put($"{timing},'timeZone':'{after}'");
+            node.AdvanceTo("2027-06-01T00:00:00Z");
+            Assert.Equal(runs, node.Fired().Length);
+        });
+
     [Fact]
     public Task WritingBackTheDefaultZoneIsNoChange() =>
         RunAsync(node =>

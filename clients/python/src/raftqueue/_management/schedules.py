@@ -7,7 +7,7 @@ from typing import Any, Literal, TypedDict, Unpack
 
 from .._errors import AccessDeniedError, RequestFailedError
 from .._models import Backfill, EnqueuedJob, Json, Schedule, parse_backfill, parse_enqueued, parse_schedule
-from .._options import Duration, JobOptions, encode, milliseconds, timestamp, without_none
+from .._options import Duration, JobOptions, encode, milliseconds, replacement_json, timestamp, without_none
 from .._tasks.task_call import TaskCall, resolve
 from .._transport import path_of
 from .requests import Requests
@@ -17,6 +17,8 @@ from .settings import Fields, convert_fields
 class ScheduleChanges(TypedDict, total=False):
     """The keyword arguments of `update_schedule`, which mean the same as in `put_schedule`. None removes a setting."""
 
+    queue: str
+    payload: Any
     cron: str | None
     every: Duration | None
     every_months: int | None
@@ -96,7 +98,7 @@ class Schedules(Requests):
         return await self._put_schedule(name, spec, {"If-None-Match": "*"} if create_only else _if_match(if_match))
 
     async def update_schedule(self, schedule: Schedule, **changes: Unpack[ScheduleChanges]) -> Schedule:
-        """Changes some settings of a schedule that was read, and keeps its other settings and its job. None removes a setting.
+        """Changes the settings, queue or payload of a schedule that was read, and keeps the rest. None removes a setting.
 
         Fails with the code `version_mismatch` if the schedule has been changed or deleted since it was read. Raises
         `AccessDeniedError` if its payload was hidden from the token. It needs cluster version 5.
@@ -107,7 +109,11 @@ class Schedules(Requests):
         if not schedule.etag:
             raise RequestFailedError("Updating a schedule needs cluster version 5.", code="upgrade_required")
         spec = {field: schedule.raw.get(field) for field in ("queue", "job", *(field for field, _ in _SETTINGS.values()))}
-        spec |= convert_fields(changes, _SETTINGS, "schedule setting")
+        settings: Json = dict(changes)
+        if "payload" in settings:
+            job = {name: value for name, value in spec["job"].items() if name not in ("payload", "payloadBase64")}
+            spec["job"] = job | replacement_json(settings.pop("payload"))
+        spec |= convert_fields(settings, {**_SETTINGS, "queue": ("queue", None)}, "schedule setting")
         return await self._put_schedule(schedule.name, spec, _if_match(schedule.etag))
 
     async def get_schedule(self, name: str) -> Schedule:

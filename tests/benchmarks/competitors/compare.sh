@@ -1,16 +1,19 @@
 #!/usr/bin/env bash
 # Compares the throughput of RaftQueue with other queues and prints one table. RaftQueue and each peer are measured alternately on
-# this machine, through their .NET clients and with the same 100-byte jobs. A job counts once it is on disk; RabbitMQ is the only
-# peer that does not confirm acks.
+# this machine, through their .NET clients and with the same 100-byte jobs. A job counts once it is on disk, except with the peer
+# nats, which has JetStream's default of confirming before it syncs. nats_sync has `sync_interval: always`. RabbitMQ and NATS do
+# not confirm acks.
 #
-#   tests/benchmarks/competitors/compare.sh [--only rabbitmq,redis,postgresql,beanstalkd,dotnext] [--rounds 3] [--seconds 3]
+#   tests/benchmarks/competitors/compare.sh [--only PEER,PEER] [--rounds 3] [--seconds 3]
 #
-# Needs the Debian packages rabbitmq-server, redis-server, postgresql and beanstalkd, or only those selected with --only. It
-# installs nothing. To use newer versions, set RABBITMQ_BIN to RabbitMQ's directory, or put Redis on the PATH.
+# The peers are rabbitmq, redis, postgresql, beanstalkd, nats_sync, nats and dotnext. They need the Debian packages
+# rabbitmq-server, redis-server, postgresql, beanstalkd and nats-server, and the script installs nothing. nats_sync needs
+# version 2.10 or later, as in Debian 13. To use newer versions, set RABBITMQ_BIN to RabbitMQ's directory, or put Redis or
+# nats-server on the PATH.
 # dotnext is RaftQueue's job store on DotNext's Raft (see dotnext/README.md). The Comparison project defines the rows and how each
 # peer is used. After warm-up rounds, each row is measured --rounds times for --seconds, which takes five minutes per peer.
 # Uses ports 25600 to 26800 on 127.0.0.1.
-peers=rabbitmq,redis,postgresql,beanstalkd,dotnext
+peers=rabbitmq,redis,postgresql,beanstalkd,nats_sync,nats,dotnext
 rounds=3
 seconds=3
 while [ $# -gt 1 ]; do
@@ -80,6 +83,34 @@ start_beanstalkd() {
   address="127.0.0.1:$peer_port"
 }
 
+nats_version() { nats-server --version | sed 's/.* v//'; }
+
+start_jetstream() { # start_jetstream NAME SETTING DESCRIPTION
+  local directory="$scratch/$1" node routes=""
+  mkdir "$directory"
+  for node in 0 1 2; do routes+="\"nats://127.0.0.1:$((peer_port + 10 + node))\" "; done
+  for node in 0 1 2; do
+    cat >"$directory/$node.conf" <<EOF
+server_name: "127.0.0.1:$((peer_port + node))"
+listen: "127.0.0.1:$((peer_port + node))"
+jetstream { store_dir: "$directory/$node", $2 }
+cluster { name: compare, listen: "127.0.0.1:$((peer_port + 10 + node))", routes: [${routes// /,}] }
+EOF
+    nats-server --config "$directory/$node.conf" >>"$directory/log" 2>&1 &
+    pids+=($!)
+  done
+  await 60 jetstream_is_ready "$directory/log" || abort "three NATS nodes start" "$directory/log"
+  label="NATS JetStream $(nats_version), three nodes, $3"
+  address="nats://127.0.0.1:$peer_port"
+}
+
+# A stream can be placed only once all nodes know the leader.
+jetstream_is_ready() { [ "$(grep -c "metadata leader" "$1")" -ge 3 ]; }
+
+start_nats_sync() { start_jetstream nats_sync "sync_interval: always" "sync_interval: always"; }
+
+start_nats() { start_jetstream nats "" "confirming before it syncs"; }
+
 start_dotnext() {
   dotnet publish tests/benchmarks/competitors/dotnext -c Release -v q -nologo -o "$scratch/dotnext" \
     >"$scratch/publish.log" 2>&1 ||
@@ -108,12 +139,16 @@ for peer in ${peers//,/ }; do
     redis) need=redis-server:redis-server ;;
     postgresql) need=pg_createcluster:postgresql ;;
     beanstalkd) need=beanstalkd:beanstalkd ;;
+    nats | nats_sync) need=nats-server:nats-server ;;
     dotnext) continue ;; # built by this script
     *) abort "$peer is a known peer" ;;
   esac
   command -v "${need%:*}" >/dev/null || missing="$missing ${need#*:}"
 done
 [ -z "$missing" ] || abort "all peers are installed: apt-get install$missing"
+if [[ ,$peers, == *,nats_sync,* ]] && ! printf '%s\n' 2.10 "$(nats_version)" | sort --version-sort --check=quiet; then
+  abort "nats_sync has nats-server 2.10 or later for sync_interval, not $(nats_version)"
+fi
 
 publish "$scratch/raftqueue"
 dotnet publish tests/benchmarks/competitors/Comparison -c Release -v q -nologo -o "$scratch/comparison" \

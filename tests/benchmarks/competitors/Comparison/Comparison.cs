@@ -19,6 +19,8 @@ internal static class Comparison
         ["redis"] = RedisPeer.OpenAsync,
         ["postgresql"] = PostgreSqlPeer.OpenAsync,
         ["beanstalkd"] = BeanstalkdPeer.OpenAsync,
+        ["nats"] = NatsPeer.OpenAsync,
+        ["nats_sync"] = NatsPeer.OpenAsync,
         ["dotnext"] = RaftQueuePeer.OpenAsync,
     };
 
@@ -115,7 +117,10 @@ internal static class Comparison
             "In parentheses: RaftQueue's speed relative to the competitor in the same rounds. "
                 + "The RaftQueue column is the median across all comparisons."
         );
-        Console.WriteLine("Three nodes acknowledge a job once a majority has it on disk. A single node has no replicas.");
+        Console.WriteLine(
+            "Three nodes acknowledge a job once a majority has it on disk, unless their column says otherwise. "
+                + "A single node has no replicas."
+        );
         foreach (IGrouping<string, Result> peer in all.Where(result => result.TimesAsFast < 1).GroupBy(result => result.Peer))
         {
             Console.WriteLine(

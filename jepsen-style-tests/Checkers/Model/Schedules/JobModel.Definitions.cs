@@ -19,6 +19,9 @@ public sealed partial class JobModel
         if (BeginWrite(name, key, condition, mayCreate: true) is { } response)
             return response;
         bool created = !_schedules.TryGetValue(name, out ModelSchedule? schedule);
+        // A schedule remembers one gap, so an end that has passed after that gap cannot be extended yet.
+        if (schedule is { Gap: { } gap, Spec.EndAtMs: { } end } && end > gap.Through + 1 && end <= Now && !(spec.EndAtMs <= end))
+            return Head(ResultCode.ScheduleIsBehind);
         if (!created && !claim.IsNone && !IsOwn(spec.Queue))
             return Accept(key, Rows([$"{false} {MoveSchedule(schedule!, spec, claim)}"]));
         bool createsQueue = Queue(spec.Queue) is null;
@@ -66,6 +69,8 @@ public sealed partial class JobModel
     {
         PlainSchedule before = schedule.Spec;
         schedule.Spec = spec;
+        if (Gates.HasScheduleConditions && (before.TimeZone ?? "UTC") == (spec.TimeZone ?? "UTC"))
+            before = before with { TimeZone = spec.TimeZone };
         if (Gates.HasScheduleConditions && !spec.IsSameDefinition(before))
             schedule.Tag = ScheduleCondition.TagOf(Shard, ++_sequence);
         bool keepsPattern = spec.HasSamePattern(before);
@@ -122,7 +127,7 @@ public sealed partial class JobModel
 
     /// <summary>
     /// Omits the occurrences from a passed end until now. Those before the end are still owed, so if some of them are unknown,
-    /// the gap is remembered. A schedule remembers one gap.
+    /// the gap is remembered.
     /// </summary>
     private void OmitSince(ModelSchedule schedule, long end)
     {
@@ -131,7 +136,7 @@ public sealed partial class JobModel
             ContinueAfter(schedule, Now);
         else if (schedule.Gap is not { } earlier)
             schedule.Gap = (end, Now);
-        else if (end <= earlier.Through + 1)
+        else
             schedule.Gap = (Math.Min(end, earlier.From), Now);
     }
 

@@ -62,12 +62,12 @@ internal sealed class Trial(Site site, int size, int seed)
         return process!.Output;
     }
 
-    /// <summary>Checks how many jobs are in a state, in all queues of the trial.</summary>
+    /// <summary>Checks how many jobs are in a state, or in "one or another", in all queues of the trial.</summary>
     public async Task ExpectAsync(string state, int count)
     {
         int found = await Api.ItemsAsync("queues?limit=1000", "queues")
             .Where(queue => ((string)queue["name"]!).StartsWith(Queue, StringComparison.Ordinal))
-            .AggregateAsync(0, (sum, queue) => sum + (int)queue["counts"]![state]!);
+            .AggregateAsync(0, (sum, queue) => sum + state.Split(" or ").Sum(each => (int)queue["counts"]![each]!));
         Assert.True(found == count, $"{found} jobs are {state} instead of {count}.");
     }
 

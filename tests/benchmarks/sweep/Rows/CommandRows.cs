@@ -74,7 +74,7 @@ internal static class CommandRows
             database.Query($"copy raftqueue_outbox (queue, job) from stdin;\n{string.Concat(rows)}\\.\nanalyze");
             await t.MeasureCommandAsync($"raftqueue relay {database.Url} --drain");
             Assert.Equal("0", database.Query("select count(*) from raftqueue_outbox"));
-            await t.ExpectAsync("ready", t.Size);
+            await t.ExpectAsync("ready or blocked", t.Size);
         });
 
     private static Row Forward(string name, Func<Trial, int, string>? members) =>

@@ -33,7 +33,9 @@ internal static class ScheduleRows
         });
 
     private static string[] Definitions(Trial t, Func<Trial, string> timing) =>
-        [.. t.Jobs().Select(job => $"{{{timing(t)},'timeZone':'{Zones[t.Next(Zones.Length)]}','queue':'{t.Queue}','job':{job}}}")];
+        [.. t.Jobs().Select(job => $"{{{timing(t)},'timeZone':'{Zone(t)}','queue':'{t.Queue}','job':{job}}}")];
+
+    private static string Zone(Trial t) => Zones[t.Next(Zones.Length)];
 
     private static string Name(Trial t, int number) => $"{t.Queue}:{number:0000000}";
 
@@ -58,7 +60,7 @@ internal static class ScheduleRows
     {
         await PutAsync(t, Definitions(t, Monthly), _ => ("If-None-Match", "*"));
         (string[] etags, string[] changed) = (await ListAsync(t), Definitions(t, Monthly));
-        await t.MeasureAsync(t.Size, () => PutAsync(t, changed, i => ("If-Match", etags[i])));
+        await t.MeasureAsync(t.Size, () => PutAsync(t, changed, i => ("If-Match", $"\"{etags[i]}\"")));
         Assert.All(etags.Zip(await ListAsync(t)), pair => Assert.NotEqual(pair.First, pair.Second));
     }
 

@@ -23,19 +23,14 @@ internal sealed class Site(Database database) : Sandbox
 
     public double NodesCpuUs => _nodes.Sum(CpuTime.Of);
 
-    public RaftQueueClient Client =>
-        Once(
-            "client",
-            () =>
-                new RaftQueueClient(
-                    new RaftQueueClientOptions
-                    {
-                        Servers = [Url],
-                        Token = _token,
-                        CertificateAuthorities = _authority is null ? null : [_authority],
-                    }
-                )
-        );
+    public RaftQueueClient Client => Once("client", () => new RaftQueueClient(
+                new RaftQueueClientOptions
+                {
+                    Servers = [Url],
+                    Token = _token,
+                    CertificateAuthorities = _authority is null ? null : [_authority],
+                }
+            ));
 
     public async Task StartAsync(Row row)
     {

@@ -76,7 +76,14 @@ internal sealed class NatsPeer(NatsConnection connection, NatsJSContext jetStrea
     }
 
     private static NatsConnection Connect(string url) =>
-        new(new NatsOpts { Url = url, RequestTimeout = Timeout, CommandTimeout = Timeout });
+        new(
+            new NatsOpts
+            {
+                Url = url,
+                RequestTimeout = Timeout,
+                CommandTimeout = Timeout,
+            }
+        );
 
     private static async Task<string> AckAsync(INatsJSMsg<byte[]> message)
     {

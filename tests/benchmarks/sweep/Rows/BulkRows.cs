@@ -18,7 +18,10 @@ internal static class BulkRows
             Whole("retry", ReadRows.Dead, "ready", 1),
             Whole("delete", ReadRows.Dead, "dead", 0),
             Move,
-            Move.Variant("four shards: move") with { Shards = 4 },
+            Move.Variant("four shards: move") with
+            {
+                Shards = 4,
+            },
             new("bulk: return dead letters", 2000, "job", ReturnAsync),
             OneAmongMany("unique key", "uniqueKey", key => $"'unique':{{'key':'{key}'}}"),
             OneAmongMany("group", "group", key => $"'group':'{key}'"),

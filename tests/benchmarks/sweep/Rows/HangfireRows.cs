@@ -13,44 +13,37 @@ public static class HangfireRows
 {
     private const int Repeats = 20;
 
-    internal static Row[] All =>
-        [
-            new("hangfire: enqueue", 200, "job", async t =>
+    internal static Row[] All => [new("hangfire: enqueue", 200, "job", async t =>
             {
                 Job[] jobs = Jobs(t);
                 await t.MeasureAsync(t.Size, () => EnqueueAsync(t, jobs));
                 await t.ExpectAsync("ready", t.Size);
-            }),
-            new("hangfire: server", 1000, "job", ServeAsync),
-            new("hangfire: add recurring jobs", 100, "schedule", async t =>
+            }), new("hangfire: server", 1000, "job", ServeAsync), new("hangfire: add recurring jobs", 100, "schedule", async t =>
             {
                 int before = RecurringCount(t);
                 await t.MeasureAsync(t.Size, () => AddRecurringAsync(t));
                 Assert.Equal(before + t.Size, RecurringCount(t));
-            }),
-            new("hangfire: statistics among recurring jobs", 100, "request", async t =>
+            }), new("hangfire: statistics among recurring jobs", 100, "request", async t =>
             {
                 await AddRecurringAsync(t);
                 int recurring = RecurringCount(t);
                 await MonitorAsync(t, api => Assert.Equal(recurring, api.GetStatistics().Recurring));
-            }),
-            new("hangfire: statistics among failed jobs", 5000, "request", async t =>
+            }), new("hangfire: statistics among failed jobs", 5000, "request", async t =>
             {
                 await CopyAsync(t, dead: true);
                 int failed = await t.Api.CountAsync("state=dead");
                 await MonitorAsync(t, api => Assert.Equal(failed, api.GetStatistics().Failed));
-            }),
-            new("hangfire: a page of failed jobs", 5000, "request", async t =>
+            }), new("hangfire: a page of failed jobs", 5000, "request", async t =>
             {
                 await CopyAsync(t, dead: true);
                 await MonitorAsync(t, api => Assert.InRange(api.FailedJobs(0, 20).Count, Math.Min(20, t.Size), 20));
-            }),
-        ];
+            })];
 
     /// <summary>The method of every job. Hangfire calls only public methods of public types.</summary>
     public static void Handle(int number, string text) => Assert.True(number >= 0 && text.Length > 0);
 
-    private static RaftQueueStorage Storage(Trial t) => t.Site.Once($"storage {t.Queue}", () => new RaftQueueStorage(t.Site.Client));
+    private static RaftQueueStorage Storage(Trial t) =>
+        t.Site.Once($"storage {t.Queue}", () => new RaftQueueStorage(t.Site.Client));
 
     private static Job NewJob(int number, string text) => Job.FromExpression(() => Handle(number, text));
 
@@ -77,7 +70,10 @@ public static class HangfireRows
             job.Where(member => member.Key is "type" or "source" or "payload" or "headers" or "tags")
                 .Select(member => $"'{member.Key}':{member.Value!.ToJsonString()}")
         );
-        await t.Api.EnqueueAsync(t.Queue, Enumerable.Range(0, t.Size).Select(i => $"{{{members}{(dead ? "," + ReadRows.Dead(t, i) : "")}}}"));
+        await t.Api.EnqueueAsync(
+            t.Queue,
+            Enumerable.Range(0, t.Size).Select(i => $"{{{members}{(dead ? "," + ReadRows.Dead(t, i) : "")}}}")
+        );
     }
 
     private static async Task ServeAsync(Trial t)
@@ -90,7 +86,9 @@ public static class HangfireRows
         await t.MeasureAsync(t.Size, async () =>
         {
             await host.StartAsync();
-            await t.Api.PollAsync($"queues/{t.Queue}", queue => (int)queue["succeededTotal"]! + (int)queue["failedTotal"]! >= t.Size);
+            await t.Api.PollAsync($"queues/{t.Queue}", queue =>
+                (int)queue["succeededTotal"]! + (int)queue["failedTotal"]! >= t.Size
+            );
         });
         await host.StopAsync();
         await t.ExpectAsync("succeeded", t.Size);
@@ -112,10 +110,9 @@ public static class HangfireRows
         return connection.GetAllItemsFromSet("recurring-jobs").Count;
     }
 
-    private static Task MonitorAsync(Trial t, Action<IMonitoringApi> read) =>
-        t.MeasureAsync(Repeats, () => OnThreadAsync(() =>
-        {
-            for (int i = 0; i < Repeats; i++)
-                read(Storage(t).GetMonitoringApi());
-        }));
+    private static Task MonitorAsync(Trial t, Action<IMonitoringApi> read) => t.MeasureAsync(Repeats, () => OnThreadAsync(() =>
+            {
+                for (int i = 0; i < Repeats; i++)
+                    read(Storage(t).GetMonitoringApi());
+            }));
 }

@@ -48,17 +48,35 @@ internal static class JobRows
             Twice("a reschedule", "reschedule", "'delayMs':0"),
             Twice("a release with a resume state", "release", "'resumeState':{'row':7},'resumeSequence':1"),
             Job("follow-up jobs with results and logs", FollowUpAsync),
-            Job("one job that depends on all others", FanInAsync) with { Size = 900 },
-            Job("successors", SuccessorsAsync) with { Size = 1000 },
+            Job("one job that depends on all others", FanInAsync) with
+            {
+                Size = 900,
+            },
+            Job("successors", SuccessorsAsync) with
+            {
+                Size = 1000,
+            },
             Job("held groups", HeldGroupsAsync),
             new("http: messages to one job", 50, "message", MessagesAsync),
             Job("an event stream of the queue", EventsAsync),
             BesideQuietStreams(Plain, "http: beside 300 quiet event streams"),
             BesideQuietStreams(Singly, "http: beside 300 quiet event streams, one job per request"),
-            Spread.Variant("four shards: 16 queues") with { Shards = 4 },
-            Limited.Variant("four shards: a limit across 16 queues") with { Shards = 4 },
-            Plain.Variant("tls and token: plain jobs") with { Secure = true },
-            Singly.Variant("tls and token: one job per request") with { Secure = true },
+            Spread.Variant("four shards: 16 queues") with
+            {
+                Shards = 4,
+            },
+            Limited.Variant("four shards: a limit across 16 queues") with
+            {
+                Shards = 4,
+            },
+            Plain.Variant("tls and token: plain jobs") with
+            {
+                Secure = true,
+            },
+            Singly.Variant("tls and token: one job per request") with
+            {
+                Secure = true,
+            },
         ];
 
     private static Row Job(string name, Func<Trial, Task> run) => new($"http: {name}", Usual, "job", run);
@@ -72,13 +90,12 @@ internal static class JobRows
         });
 
     /// <summary>Each job ends its first run with this call, and its second with an ack.</summary>
-    private static Row Twice(string name, string verb, string members) =>
-        Job(name, t => RunAsync(t, t.Jobs(), t.Size, async () =>
-        {
-            foreach (string[] tokens in await t.Api.LeaseAsync(t.Queue, t.Size).ToListAsync())
-                await t.Api.CallLeasesAsync(verb, tokens, members);
-            await t.Api.WorkAsync(t.Queue, t.Size);
-        }));
+    private static Row Twice(string name, string verb, string members) => Job(name, t => RunAsync(t, t.Jobs(), t.Size, async () =>
+            {
+                foreach (string[] tokens in await t.Api.LeaseAsync(t.Queue, t.Size).ToListAsync())
+                    await t.Api.CallLeasesAsync(verb, tokens, members);
+                await t.Api.WorkAsync(t.Queue, t.Size);
+            }));
 
     private static async Task CycleAsync(Trial t, Func<int, string>? members = null, int queues = 1, int batch = Api.Batch)
     {
@@ -106,8 +123,7 @@ internal static class JobRows
         await t.ExpectAsync("succeeded", succeeded);
     }
 
-    private static Task FollowUpAsync(Trial t) =>
-        RunAsync(t, t.Jobs(), 2 * t.Size, async () =>
+    private static Task FollowUpAsync(Trial t) => RunAsync(t, t.Jobs(), 2 * t.Size, async () =>
         {
             string log = $"{{'at':'{DateTime.UtcNow:O}','level':'info','message':'{t.Text(80)}'}}";
             string outcome = $"'result':{t.Payload(0)},'logs':[{log}],'then':[{{'queue':'{t.Queue}next','payload':1}}]";
@@ -191,7 +207,8 @@ internal static class JobRows
             RunAsync = async t =>
             {
                 Stream[] streams = await t.Site.Once("streams", () =>
-                    Task.WhenAll(Enumerable.Range(0, 300).Select(i => t.Api.Http.GetStreamAsync($"events?queue=idle{i}"))));
+                    Task.WhenAll(Enumerable.Range(0, 300).Select(i => t.Api.Http.GetStreamAsync($"events?queue=idle{i}")))
+                );
                 Array.ForEach(streams, stream => t.Site.Defer(stream.Dispose));
                 await row.RunAsync(t);
             },

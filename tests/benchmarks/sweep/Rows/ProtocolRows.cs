@@ -12,7 +12,8 @@ internal static class ProtocolRows
         [
             new("sqs: batches of ten", 500, "job", t => SqsAsync(t, t.Queue, _ => "")),
             new("sqs: FIFO, batches of ten", 500, "job", t =>
-                SqsAsync(t, $"{t.Queue}.fifo", i => $",'MessageGroupId':'g{t.Next(200)}','MessageDeduplicationId':'{t.Key(i)}'")),
+                SqsAsync(t, $"{t.Queue}.fifo", i => $",'MessageGroupId':'g{t.Next(200)}','MessageDeduplicationId':'{t.Key(i)}'")
+            ),
             new("faktory: push, fetch and ack", 100, "job", t => FaktoryAsync(t, "{}")),
             new("faktory: unique jobs", 100, "job", t => FaktoryAsync(t, "{'unique_for':3600}")),
         ];
@@ -37,7 +38,13 @@ internal static class ProtocolRows
         await t.ExpectAsync("succeeded", t.Size);
 
         Task<JsonNode> CallAsync(string action, string body) =>
-            t.Api.SendAsync(HttpMethod.Post, "/", $"{{{body}}}", ("X-Amz-Target", $"AmazonSQS.{action}"), "application/x-amz-json-1.0");
+            t.Api.SendAsync(
+                HttpMethod.Post,
+                "/",
+                $"{{{body}}}",
+                ("X-Amz-Target", $"AmazonSQS.{action}"),
+                "application/x-amz-json-1.0"
+            );
 
         async Task CallBatchAsync(string action, string[] entries)
         {

@@ -8,7 +8,8 @@ internal static class ReadRows
     private const int Page = 50;
 
     private static readonly Row AllPages = new("read: all pages, order=state", 3000, "listed job", t =>
-        ListAllAsync(t, "&order=state"));
+        ListAllAsync(t, "&order=state")
+    );
 
     public static Row[] All =>
         [
@@ -17,25 +18,42 @@ internal static class ReadRows
             FirstPage("newest first", "order=newest"),
             FirstPage("by tag", "tag=even&order=state"),
             AllPages,
-            AllPages.Variant("four shards: all pages, order=state") with { Shards = 4 },
+            AllPages.Variant("four shards: all pages, order=state") with
+            {
+                Shards = 4,
+            },
             new("read: all pages, oldest first", 3000, "listed job", t => ListAllAsync(t, "")) { Peer = AllPages },
-            Among("a job by its unique key", "request", (t, i) => $"'unique':{{'key':'k{i}'}}", async t =>
-                Assert.Equal(1, await ListAsync(t, $"uniqueKey=k{t.Next(t.Size)}"))),
-            Among("the jobs of a group", "request", (_, i) => $"'group':'g{i / 10}'", async t =>
-                Assert.Equal(Math.Min(10, t.Size), await ListAsync(t, $"group=g{t.Next(t.Size / 10)}"))),
+            Among(
+                "a job by its unique key",
+                "request",
+                (t, i) => $"'unique':{{'key':'k{i}'}}",
+                async t => Assert.Equal(1, await ListAsync(t, $"uniqueKey=k{t.Next(t.Size)}"))
+            ),
+            Among(
+                "the jobs of a group",
+                "request",
+                (_, i) => $"'group':'g{i / 10}'",
+                async t => Assert.Equal(Math.Min(10, t.Size), await ListAsync(t, $"group=g{t.Next(t.Size / 10)}"))
+            ),
             Among("a count by state", "request", null, async t =>
-                Assert.Equal(t.Size, await t.Api.CountAsync($"queue={t.Queue}&state=ready"))),
+                Assert.Equal(t.Size, await t.Api.CountAsync($"queue={t.Queue}&state=ready"))
+            ),
             Among("a count by tag", "stored job", Even, async t =>
-                Assert.Equal((t.Size + 1) / 2, await t.Api.CountAsync($"queue={t.Queue}&tag=even"))),
+                Assert.Equal((t.Size + 1) / 2, await t.Api.CountAsync($"queue={t.Queue}&tag=even"))
+            ),
             Among("a search of payloads", "stored job", null, async t =>
-                Assert.Equal(1, await ListAsync(t, Search("payloadContains", $"\"number\": {t.Next(t.Size)},")))),
+                Assert.Equal(1, await ListAsync(t, Search("payloadContains", $"\"number\": {t.Next(t.Size)},")))
+            ),
             Among("a search of errors", "stored job", Dead, async t =>
-                Assert.Equal(1, await ListAsync(t, Search("errorContains", $"order {t.Next(t.Size)} ")))),
+                Assert.Equal(1, await ListAsync(t, Search("errorContains", $"order {t.Next(t.Size)} ")))
+            ),
             Among("the reasons of dead jobs", "stored job", Dead, async t =>
-                Assert.NotEmpty((await t.Api.GetAsync($"queues/{t.Queue}/dead/reasons"))["reasons"]!.AsArray())),
+                Assert.NotEmpty((await t.Api.GetAsync($"queues/{t.Queue}/dead/reasons"))["reasons"]!.AsArray())
+            ),
             OfQueues("the list of queues", t => t.ExpectAsync("ready", t.Size)),
             OfQueues("the metrics", async t =>
-                Assert.Contains($"{t.Queue}0", await t.Api.Http.GetStringAsync("/metrics"), StringComparison.Ordinal)),
+                Assert.Contains($"{t.Queue}0", await t.Api.Http.GetStringAsync("/metrics"), StringComparison.Ordinal)
+            ),
         ];
 
     /// <summary>The members of a dead job with one of 20 errors and a stack trace.</summary>
@@ -68,11 +86,11 @@ internal static class ReadRows
             await t.MeasureAsync(items, () => RepeatAsync(repeats, () => read(t)));
         });
 
-    private static Row OfQueues(string name, Func<Trial, Task> read) =>
-        new($"read: {name}", 200, "queue", async t =>
+    private static Row OfQueues(string name, Func<Trial, Task> read) => new($"read: {name}", 200, "queue", async t =>
         {
             await Parallel.ForAsync(0, t.Size, new ParallelOptions { MaxDegreeOfParallelism = 32 }, async (i, _) =>
-                await t.Api.EnqueueAsync($"{t.Queue}{i}", ["{}"]));
+                await t.Api.EnqueueAsync($"{t.Queue}{i}", ["{}"])
+            );
             await t.MeasureAsync(Repeats * t.Size, () => RepeatAsync(Repeats, () => read(t)));
         });
 

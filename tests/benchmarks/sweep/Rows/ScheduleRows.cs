@@ -70,9 +70,12 @@ internal static class ScheduleRows
         await t.Api.PutAsync($"queues/{t.Queue}", "{'maxJobs':100000000}");
         await t.MeasureAsync(t.Size, async () =>
         {
-            await ForEachAsync(t, i => t.Api.PutAsync(
-                $"schedules/{Name(t, i)}",
-                $"{{'everyMonths':1,'startAt':'{DateTime.UtcNow:s}Z','queue':'{t.Queue}','job':{jobs[i]}}}"));
+            await ForEachAsync(t, i =>
+                t.Api.PutAsync(
+                    $"schedules/{Name(t, i)}",
+                    $"{{'everyMonths':1,'startAt':'{DateTime.UtcNow:s}Z','queue':'{t.Queue}','job':{jobs[i]}}}"
+                )
+            );
             await t.Api.PollAsync($"queues/{t.Queue}", queue => (int)queue["enqueuedTotal"]! >= t.Size);
         });
         await t.ExpectAsync("ready", t.Size);

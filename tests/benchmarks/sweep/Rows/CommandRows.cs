@@ -17,7 +17,8 @@ internal static class CommandRows
             }), new("command: list jobs", 4000, "listed job", async t =>
             {
                 await t.FillAsync();
-                Assert.Equal(t.Size, (await t.MeasureCommandAsync($"raftqueue jobs {t.Queue} --limit {t.Size} --json")).Length);
+                string[] lines = await t.MeasureCommandAsync($"raftqueue jobs {t.Queue} --limit {t.Size} --json");
+                Assert.Equal(t.Size, lines.Length);
             }), new("command: cancel jobs", 4000, "job", async t =>
             {
                 await t.FillAsync();

@@ -24,25 +24,32 @@ internal static class ClientRows
     }
 
     private static Row[] Of(string client, int size, Func<Site, IDriver> start) =>
-        [new($"{client}: worker", size, "job", async t =>
-            {
-                await t.FillAsync();
-                await MeasureAsync(t, start, "work", []);
-                await t.ExpectAsync("succeeded", t.Size);
-            }), new($"{client}: 100 concurrent enqueues", size, "job", async t =>
+        [
+            new($"{client}: worker", size, "job", t => WorkAsync(t, start)),
+            new($"{client}: 100 concurrent enqueues", size, "job", async t =>
             {
                 await MeasureAsync(t, start, "enqueue", t.Payloads());
                 await t.ExpectAsync("ready", t.Size);
-            }), new($"{client}: steps of one job", 100, "step", async t =>
+            }),
+            new($"{client}: steps of one job", 100, "step", async t =>
             {
                 await t.Api.EnqueueAsync(t.Queue, ["{'type':'sweep'}"]);
                 await MeasureAsync(t, start, "steps", t.Payloads());
                 await t.ExpectAsync("succeeded", 1);
-            }), new($"{client}: a list of jobs", size, "listed job", async t =>
+            }),
+            new($"{client}: a list of jobs", size, "listed job", async t =>
             {
                 await t.FillAsync();
                 await MeasureAsync(t, start, "list", []);
-            })];
+            }),
+        ];
+
+    private static async Task WorkAsync(Trial t, Func<Site, IDriver> start)
+    {
+        await t.FillAsync();
+        await MeasureAsync(t, start, "work", []);
+        await t.ExpectAsync("succeeded", t.Size);
+    }
 
     private static Task MeasureAsync(Trial t, Func<Site, IDriver> start, string workload, string[] payloads)
     {

@@ -13,12 +13,13 @@ public static class HangfireRows
 {
     private const int Repeats = 20;
 
-    internal static Row[] All => [new("hangfire: enqueue", 200, "job", async t =>
+    internal static Row[] All =>
+        [new("hangfire: server", 1000, "job", ServeAsync), new("hangfire: enqueue", 200, "job", async t =>
             {
                 Job[] jobs = Jobs(t);
                 await t.MeasureAsync(t.Size, () => EnqueueAsync(t, jobs));
                 await t.ExpectAsync("ready", t.Size);
-            }), new("hangfire: server", 1000, "job", ServeAsync), new("hangfire: add recurring jobs", 100, "schedule", async t =>
+            }), new("hangfire: add recurring jobs", 100, "schedule", async t =>
             {
                 int before = RecurringCount(t);
                 await t.MeasureAsync(t.Size, () => AddRecurringAsync(t));

@@ -11,25 +11,46 @@ internal static class CommandRows
     private static readonly Row PlainRelay = Relay("plain rows");
 
     public static Row[] All =>
-        [new("push: signed requests", 1500, "job", PushAsync), new("command: enqueue a file", 4000, "job", async t =>
+        [
+            new("push: signed requests", 1500, "job", PushAsync),
+            PlainRelay,
+            Relay("unique keys", (t, i) => $"'unique':{{'key':'{t.Key(i)}'}}") with
+            {
+                Peer = PlainRelay,
+            },
+            Relay("ordered groups", (t, _) => $"'group':'g{t.Next(200)}'") with
+            {
+                Peer = PlainRelay,
+            },
+            Relay("200 queues", queues: 200) with
+            {
+                Peer = PlainRelay,
+            },
+            Forward("plain jobs", null),
+            Forward("200 keys", (t, _) => $"'group':'g{t.Next(200)}'"),
+            new("command: enqueue a file", 4000, "job", async t =>
             {
                 await t.MeasureCommandAsync($"raftqueue enqueue {t.Queue} -", string.Join('\n', t.Payloads()));
                 await t.ExpectAsync("ready", t.Size);
-            }), new("command: list jobs", 4000, "listed job", async t =>
+            }),
+            new("command: list jobs", 4000, "listed job", async t =>
             {
                 await t.FillAsync();
                 Assert.Equal(t.Size, (await t.MeasureCommandAsync($"raftqueue jobs {t.Queue} --limit {t.Size} --json")).Length);
-            }), new("command: cancel jobs", 4000, "job", async t =>
+            }),
+            new("command: cancel jobs", 4000, "job", async t =>
             {
                 await t.FillAsync();
                 await t.MeasureCommandAsync($"raftqueue jobs cancel {t.Queue}");
                 await t.ExpectAsync("cancelled", t.Size);
-            }), new("command: work with a process for each job", 100, "job", async t =>
+            }),
+            new("command: work with a process for each job", 100, "job", async t =>
             {
                 await t.FillAsync();
                 await t.MeasureCommandAsync($"raftqueue work {t.Queue} --drain --concurrency 10 -- cat");
                 await t.ExpectAsync("succeeded", t.Size);
-            }), PlainRelay, Relay("unique keys", (t, i) => $"'unique':{{'key':'{t.Key(i)}'}}") with { Peer = PlainRelay }, Relay("ordered groups", (t, _) => $"'group':'g{t.Next(200)}'") with { Peer = PlainRelay }, Relay("200 queues", queues: 200) with { Peer = PlainRelay }, Forward("plain jobs", null), Forward("200 keys", (t, _) => $"'group':'g{t.Next(200)}'")];
+            }),
+        ];
 
     private static async Task PushAsync(Trial t)
     {

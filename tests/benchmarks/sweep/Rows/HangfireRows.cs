@@ -14,31 +14,33 @@ public static class HangfireRows
     private const int Repeats = 20;
 
     internal static Row[] All =>
-        [new("hangfire: server", 1000, "job", ServeAsync), new("hangfire: enqueue", 200, "job", async t =>
-            {
-                Job[] jobs = Jobs(t);
-                await t.MeasureAsync(t.Size, () => EnqueueAsync(t, jobs));
-                await t.ExpectAsync("ready", t.Size);
-            }), new("hangfire: add recurring jobs", 100, "schedule", async t =>
+        [
+            new("hangfire: enqueue", 200, "job", CreateAsync),
+            new("hangfire: server", 1000, "job", ServeAsync),
+            new("hangfire: add recurring jobs", 100, "schedule", async t =>
             {
                 int before = RecurringCount(t);
                 await t.MeasureAsync(t.Size, () => AddRecurringAsync(t));
                 Assert.Equal(before + t.Size, RecurringCount(t));
-            }), new("hangfire: statistics among recurring jobs", 100, "request", async t =>
+            }),
+            new("hangfire: statistics among recurring jobs", 100, "request", async t =>
             {
                 await AddRecurringAsync(t);
                 int recurring = RecurringCount(t);
                 await MonitorAsync(t, api => Assert.Equal(recurring, api.GetStatistics().Recurring));
-            }), new("hangfire: statistics among failed jobs", 5000, "request", async t =>
+            }),
+            new("hangfire: statistics among failed jobs", 5000, "request", async t =>
             {
                 await CopyAsync(t, dead: true);
                 int failed = await t.Api.CountAsync("state=dead");
                 await MonitorAsync(t, api => Assert.Equal(failed, api.GetStatistics().Failed));
-            }), new("hangfire: a page of failed jobs", 5000, "request", async t =>
+            }),
+            new("hangfire: a page of failed jobs", 5000, "request", async t =>
             {
                 await CopyAsync(t, dead: true);
                 await MonitorAsync(t, api => Assert.InRange(api.FailedJobs(0, 20).Count, Math.Min(20, t.Size), 20));
-            })];
+            }),
+        ];
 
     /// <summary>The method of every job. Hangfire calls only public methods of public types.</summary>
     public static void Handle(int number, string text) => Assert.True(number >= 0 && text.Length > 0);
@@ -75,6 +77,13 @@ public static class HangfireRows
             t.Queue,
             Enumerable.Range(0, t.Size).Select(i => $"{{{members}{(dead ? "," + ReadRows.Dead(t, i) : "")}}}")
         );
+    }
+
+    private static async Task CreateAsync(Trial t)
+    {
+        Job[] jobs = Jobs(t);
+        await t.MeasureAsync(t.Size, () => EnqueueAsync(t, jobs));
+        await t.ExpectAsync("ready", t.Size);
     }
 
     private static async Task ServeAsync(Trial t)

@@ -18,7 +18,7 @@ internal sealed partial class NodeForwarder(string? clientName)
     /// <summary>This is shorter than the dashboard's own timeout, so that its next request goes to another node.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(9);
 
-    private static readonly string[] RequestHeaders = ["Idempotency-Key", "If-Match", "If-None-Match"];
+    private static readonly string[] RequestHeaders = ["Accept-Encoding", "Idempotency-Key", "If-Match", "If-None-Match"];
     private static readonly string[] ResponseHeaders = ["Content-Security-Policy", "ETag", "Referrer-Policy", "Retry-After"];
 
     private int _current;
@@ -123,6 +123,9 @@ internal sealed partial class NodeForwarder(string? clientName)
                 http.Response.Headers[name] = values.ToString();
         }
 
+        // A compressed body passes unchanged, unless the client's handler has decompressed it and removed this header.
+        if (response.Content.Headers.NonValidated.TryGetValues("Content-Encoding", out var encoding))
+            http.Response.Headers.ContentEncoding = encoding.ToString();
         return response.StatusCode is HttpStatusCode.NoContent or HttpStatusCode.NotModified
             ? Task.CompletedTask
             : response.Content.CopyToAsync(http.Response.Body, http.RequestAborted);

@@ -84,6 +84,23 @@ public sealed partial class ScheduleService(Node node)
         );
     }
 
+    /// <summary>Counts the schedules that a listing with this prefix would return, if all of the reads are decided.</summary>
+    public async Task<(ReadOutcome[] Reads, int Count)> CountAsync(Caller caller, ReadConsistency consistency, byte[] prefix)
+    {
+        int[] counts = new int[node.Shards.Count];
+        ReadOutcome[] reads = await Task.WhenAll(
+                node.Shards.Select(shard => node.ReadAsync(shard, consistency, shard.Value, Count).AsTask())
+            )
+            .ConfigureAwait(false);
+        return (reads, counts.Sum());
+
+        bool Count(JobStore store, ushort shard, PooledBuffer unused)
+        {
+            counts[shard] = store.CountSchedules(prefix, caller.Queues);
+            return true;
+        }
+    }
+
     public async Task<ReadOutcome[]> ReadAsync(Caller caller, byte[] name, ReadConsistency consistency)
     {
         (ReadOutcome[] reads, bool isDefinite) = await new SharedName(node, name)

@@ -201,6 +201,30 @@ public sealed class DependencyTests : IDisposable
 
     private static Dependency Earlier(int index) => new() { EarlierJob = index };
 
+    [Fact]
+    [Trait("Category", "Long")]
+    public void DependentsThatChangeOnBothSidesOfAnUnfinishedScanAreCountedOnce()
+    {
+        string[] queues = ["retried", "removed", "late"];
+        JobId[] parents = [.. queues.Select(queue => _shard.Enqueue($"{queue}-parent", new PlainJob())[0])];
+        for (int i = 0; i < 21; i++)
+            Run(queues[i % 3], [.. Enumerable.Repeat<(JobOptions, Dependency[])>((new(), [Of(parents[i % 3])]), 1000)]);
+        Kill("retried-parent");
+        Kill("removed-parent");
+        _shard.Store.Lists.Count(new DeadDependentTally(shards: 1));
+        _shard.Run(CommandType.Retry, Bodies.ForceRetry(parents[0]));
+        _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("removed-parent", force: true));
+        Kill("late-parent");
+        Assert.Equal([("late", 7000, 0), ("removed", 7000, 7000)], _shard.Replica.CountDeadDependents());
+
+        void Kill(string queue)
+        {
+            _shard.Run(CommandType.Nack, Bodies.Nack(_shard.Lease(queue), dead: true));
+            while (_shard.Store.HasDueWork)
+                _shard.Advance(1);
+        }
+    }
+
     private List<JobId> Enqueue(string queue, JobOptions job, params JobId[] dependsOn)
     {
         Run(queue, (job, [.. dependsOn.Select(Of)]));

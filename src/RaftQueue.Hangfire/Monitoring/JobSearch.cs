@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text.Json;
 using Hangfire.States;
 using RaftQueue.Client;
 using RaftQueue.Client.Administration;
@@ -53,18 +54,21 @@ internal sealed class JobSearch(RaftQueueClient client, LocalLeases leases)
     /// Counts the jobs in the given states, in one queue or in all of Hangfire's. The queues' counters are corrected for the two
     /// kinds of jobs that Hangfire sees differently: leased jobs, which may be prefetched or deleted, and dead continuations.
     /// </summary>
-    public async Task<Dictionary<string, long>> CountAsync(string? queue, params string[] states)
+    public async Task<(Dictionary<string, long> Counts, List<QueueInfo> Queues)> CountAsync(string? queue, params string[] states)
     {
         // This comes first, because it waits for the outcomes that this process has yet to report.
         List<MonitoredJob> started = states.Any(state => state is "Enqueued" or "Processing" or "Deleted")
-            ? await InStateAsync(Candidates, JobState.Leased).ConfigureAwait(false)
+            ? await ListAsync(Candidates with { States = [JobState.Leased] }, queue, newestFirst: false, MaxPageSize)
+                .Where(job => job.Job.State == JobState.Leased)
+                .ToListAsync()
+                .ConfigureAwait(false)
             : [];
         List<QueueInfo> queues = await QueuesAsync(queue).ConfigureAwait(false);
-        List<MonitoredJob> dead =
+        (long awaiting, long deleted) =
             Sum(counts => counts.Dead) > 0 && states.Any(state => state is "Failed" or "Awaiting" or "Deleted")
-                ? await InStateAsync(ContinuationCandidates, JobState.Dead).ConfigureAwait(false)
-                : [];
-        return states.ToDictionary(state => state, CountOf, StringComparer.Ordinal);
+                ? await CountDeadContinuationsAsync(queues).ConfigureAwait(false)
+                : default;
+        return (states.ToDictionary(state => state, CountOf, StringComparer.Ordinal), queues);
 
         long CountOf(string state) =>
             state switch
@@ -73,17 +77,12 @@ internal sealed class JobSearch(RaftQueueClient client, LocalLeases leases)
                 "Scheduled" => Sum(counts => counts.Scheduled),
                 "Processing" => started.Count(job => job.State == state),
                 "Succeeded" => Sum(counts => counts.Succeeded),
-                "Failed" => Math.Max(0, Sum(counts => counts.Dead) - dead.Count(job => job.State != state)),
-                "Deleted" => Sum(counts => counts.Cancelled) + started.Concat(dead).Count(job => job.State == state),
-                _ => Sum(counts => counts.Blocked) + dead.Count(job => job.State == state),
+                "Failed" => Math.Max(0, Sum(counts => counts.Dead) - awaiting - deleted),
+                "Deleted" => Sum(counts => counts.Cancelled) + started.Count(job => job.State == state) + deleted,
+                _ => Sum(counts => counts.Blocked) + awaiting,
             };
 
         long Sum(Func<JobCounts, long> count) => queues.Sum(each => count(each.Counts));
-
-        ValueTask<List<MonitoredJob>> InStateAsync(JobFilter filter, JobState state) =>
-            ListAsync(filter with { States = [state] }, queue, newestFirst: false, MaxPageSize)
-                .Where(job => job.Job.State == state)
-                .ToListAsync();
     }
 
     /// <summary>Returns the named queue, or else the queues in which a Hangfire job has been seen, ordered by name.</summary>
@@ -105,6 +104,21 @@ internal sealed class JobSearch(RaftQueueClient client, LocalLeases leases)
         }
 
         return [.. queues.OrderBy(queue => queue.Name, StringComparer.Ordinal)];
+    }
+
+    /// <summary>Counts the jobs that died with a parent, by the states of <see cref="Continuations.StateNameAsync"/>.</summary>
+    private async Task<(long Awaiting, long Deleted)> CountDeadContinuationsAsync(List<QueueInfo> queues)
+    {
+        HashSet<string> names = [.. queues.Select(queue => queue.Name)];
+        using JsonDocument counted = await client.Api.GetJsonAsync("v1/stats/dependents").ConfigureAwait(false);
+        return (Sum("dead") - Sum("orphaned"), Sum("orphaned"));
+
+        long Sum(string field) =>
+            counted
+                .RootElement.GetProperty("queues")
+                .EnumerateArray()
+                .Where(queue => names.Contains(queue.GetProperty("name").GetString()!))
+                .Sum(queue => queue.GetProperty(field).GetInt64());
     }
 
     /// <summary>Samples a queue, because proving that it has no Hangfire job would read all of its payloads.</summary>

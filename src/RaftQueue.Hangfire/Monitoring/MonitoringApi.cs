@@ -77,10 +77,9 @@ internal sealed class MonitoringApi(RaftQueueStorage storage) : JobStorageMonito
 
     public override StatisticsDto GetStatistics()
     {
-        Dictionary<string, long> counts = Blocking.Wait(() =>
+        (Dictionary<string, long> counts, List<QueueInfo> queues) = Blocking.Wait(() =>
             _search.CountAsync(queue: null, "Enqueued", "Scheduled", "Processing", "Awaiting", "Failed", "Deleted")
         );
-        List<QueueInfo> queues = Blocking.Wait(() => _search.QueuesAsync());
         using var connection = new StorageConnection(storage);
         return new StatisticsDto
         {
@@ -117,7 +116,8 @@ internal sealed class MonitoringApi(RaftQueueStorage storage) : JobStorageMonito
 
     private MonitoredJob? Find(string id) => Blocking.Wait(() => _search.FindAsync(id));
 
-    private long Count(string state, string? queue = null) => Blocking.Wait(() => _search.CountAsync(queue, state))[state];
+    private long Count(string state, string? queue = null) =>
+        Blocking.Wait(() => _search.CountAsync(queue, state)).Counts[state];
 
     private List<MonitoredJob> Page(string state, int from, int count, string? queue = null)
     {

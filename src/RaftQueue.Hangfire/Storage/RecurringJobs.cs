@@ -44,6 +44,14 @@ internal sealed partial class RecurringJobs(StorageConnection connection)
         }
     }
 
+    public long Count(string setKey)
+    {
+        if (setKey != SetKey)
+            throw Unsupported.Data(setKey);
+        using JsonDocument counted = Blocking.Wait(() => _client.Api.GetJsonAsync($"v1/stats/schedules?prefix={NamePrefix}"));
+        return counted.RootElement.GetProperty("count").GetInt64();
+    }
+
     public List<string> ListIds(string setKey) =>
         setKey != SetKey
             ? throw Unsupported.Data(setKey)

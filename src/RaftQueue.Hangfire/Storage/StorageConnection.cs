@@ -115,7 +115,7 @@ internal class StorageConnection(RaftQueueStorage storage) : JobStorageConnectio
 
     public override HashSet<string> GetAllItemsFromSet(string key) => [.. Recurring.ListIds(key)];
 
-    public override long GetSetCount(string key) => Recurring.ListIds(key).Count;
+    public override long GetSetCount(string key) => Recurring.Count(key);
 
     public override bool GetSetContains(string key, string value) => Recurring.ListIds(key).Contains(value);
 

@@ -1,4 +1,6 @@
+using System.Text;
 using RaftQueue.Jobs;
+using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 
@@ -52,6 +54,37 @@ public sealed class JobCounter(Node node, JobLists lists)
         var scan = new CountScan(node, criteria, shards, cursor ?? new CountCursor(start.CountedAtMs), pace);
         CountPage? page = await scan.RunAsync(cancellationToken).ConfigureAwait(false);
         return page is null ? null : page with { Count = page.Count + start.Count };
+    }
+
+    /// <summary>
+    /// Counts the jobs in the caller's queues that are dead because of a dependency. The result is null if this node can no
+    /// longer serve reads.
+    /// </summary>
+    public async Task<(ReadOutcome[] Reads, List<(string Queue, long Dead, long Orphaned)>? Queues)> CountDeadDependentsAsync(
+        Caller caller,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken
+    )
+    {
+        ReadOutcome[] reads = await Task.WhenAll(node.Shards.Select(shard => lists.CatchUpAsync(shard, consistency).AsTask()))
+            .ConfigureAwait(false);
+        var tally = new DeadDependentTally(node.Shards.Count);
+        bool isDecided = Array.TrueForAll(reads, static read => read.Decided);
+        while (isDecided && tally.NextShard is { } shard)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            ReadOutcome step = await node.ReadAsync(shard, ReadConsistency.Stale, tally, Step, cancellationToken)
+                .ConfigureAwait(false);
+            isDecided = step.Decided;
+        }
+
+        return (reads, isDecided ? [.. tally.Queues.Where(each => caller.MayUse(Encoding.UTF8.GetBytes(each.Queue)))] : null);
+
+        static bool Step(JobStore store, DeadDependentTally tally, PooledBuffer unused)
+        {
+            store.Lists.Count(tally);
+            return true;
+        }
     }
 
     /// <summary>Collects the time and the counters of each shard in one read, so that they describe the same state.</summary>

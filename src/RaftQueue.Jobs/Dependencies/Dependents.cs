@@ -142,6 +142,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
     {
         _entry.Work.AddSteps(1);
         DependencyRecord record = _dependencies[slot];
+        _state.DeadDependents.DependencyChanged(link.DependentSlot, job);
         previous = _dependencies.Unmet.Remove(link.Dependent, slot, record.Number);
         // A job that is cancelled together with its dependencies must not run without them when it is retried first. The mark
         // outlasts the retry, because a bulk cancel, or its report from another shard, can reach a dependency after that.

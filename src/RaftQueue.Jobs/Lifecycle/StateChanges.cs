@@ -91,6 +91,7 @@ internal sealed class StateChanges : JobStorePart
     public void EnterFinished(QueueState queue, long slot, ref JobRecord job)
     {
         _state.Retention.Begin(slot, job);
+        _state.DeadDependents.Enter(queue, slot, job);
         Lines.AddFinished(slot, job);
         if (job.HoldsGroup)
             Places.AddDeadHolder(queue, slot, job);
@@ -101,6 +102,7 @@ internal sealed class StateChanges : JobStorePart
     private void LeaveFinished(QueueState queue, long slot, ref JobRecord job)
     {
         _state.Retention.End(slot, job);
+        _state.DeadDependents.Leave(queue, slot, job);
         Lines.RemoveFinished(slot, job);
         if (job.HoldsGroup)
             Places.RemoveDeadHolder(queue, slot, job);

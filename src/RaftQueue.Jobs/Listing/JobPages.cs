@@ -26,6 +26,9 @@ public sealed class JobPages
         PooledBuffer into
     ) => search.Step(_state, _finder, _walk, filter, after, before, into);
 
+    /// <summary>Takes the next step of a tally, which must be for this shard.</summary>
+    public void Count(DeadDependentTally tally) => tally.Step(_state, _finder);
+
     /// <summary>
     /// Writes some of the next matches in the order of a <see cref="QueueWalk"/>, as consecutive <see cref="Views.JobView"/>
     /// values. Stops after <paramref name="maxJobs"/> jobs, or after the one that reaches <paramref name="maxBytes"/>.

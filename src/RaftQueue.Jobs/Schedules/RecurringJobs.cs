@@ -33,6 +33,9 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
     /// <inheritdoc cref="Schedules.OverdueSinceMs"/>
     public long OverdueSinceMs => _schedules.OverdueSinceMs;
 
+    /// <inheritdoc cref="Schedules.CountOf"/>
+    public int CountOf(byte[] prefix, byte[] allowedQueues) => _schedules.CountOf(prefix, allowedQueues);
+
     /// <summary>
     /// Writes a schedule as a <see cref="ScheduleView"/>. Returns false, and writes nothing, if there is none with this name.
     /// </summary>

@@ -20,6 +20,10 @@ public static class ScheduleReads
         ReadOnlySpan<byte> queue = default
     ) => store.Recurring.Write(afterName, limit, maxBytes, into, prefix, queue);
 
+    /// <inheritdoc cref="Schedules.CountOf"/>
+    public static int CountSchedules(this JobStore store, byte[] prefix, byte[] allowedQueues) =>
+        store.Recurring.CountOf(prefix, allowedQueues);
+
     /// <inheritdoc cref="RecurringJobs.CheckRoom"/>
     public static ResultCode CheckRoomForSchedule(
         this JobStore store,

@@ -72,6 +72,7 @@ internal sealed class ShardState
         Audit = new AuditLog(this, RootPage.AuditHeader, blobs);
         Caller = new CurrentCaller(this);
         Text = new TextMatcher(this);
+        DeadDependents = new DeadDependents(this);
         Shard = new ShardId(root.Shard);
         Events = new RecentEvents(new LogIndex(root.AppliedIndex));
         _readyUnlinks = new RecentUnlinks(new LogIndex(root.AppliedIndex));
@@ -116,6 +117,8 @@ internal sealed class ShardState
     public Receipts Receipts { get; }
 
     public Dependencies Dependencies { get; }
+
+    public DeadDependents DeadDependents { get; }
 
     public Successors Successors { get; }
 

@@ -82,12 +82,15 @@ export async function* getPages(path) {
   }
 }
 
-/** Fetches all items of a list, such as `queues`. */
-export async function getAll(list) {
+/** Fetches all items of a list, such as `limits`. */
+export async function getAll(list, query = '') {
   const items = [];
-  for await (const page of getPages(`${list}?limit=1000`)) items.push(...page[list]);
+  for await (const page of getPages(`${list}?limit=1000${query}`)) items.push(...page[list]);
   return items;
 }
+
+/** Fetches all queues without their default headers, which lets the node compress the response. */
+export const getQueues = () => getAll('queues', '&hideHeaders=true');
 
 /** Sends a mutating request that must not be retried automatically. */
 export const changeOnce = (method, path, body) => send(method, path, { body });

@@ -1,8 +1,9 @@
 // Samples the job counts and completion rates of all queues. Sampling runs in every view while the dashboard is open.
 import { useEffect, useReducer } from './lib/preact.js';
-import { get, getAll } from './api.js';
+import { get, getQueues } from './api.js';
 
 const everyMs = 2000;
+const maxQueuesPerSecond = 2000; // bounds the node's work for one tab, by sampling many queues less often
 const listeners = new Set();
 
 /** The totals across all queues in the latest sample, or null before the first sample. */
@@ -45,7 +46,7 @@ async function addWorkers(queues) {
 }
 
 async function sample() {
-  const next = sum(await getAll('queues'));
+  const next = sum(await getQueues());
   if (now) addRates(next.queues, now.queues, (next.at - now.at) / 1000);
   await addWorkers(next.queues);
   now = next;
@@ -63,7 +64,7 @@ export async function keepSampling() {
     }
     for (const listener of listeners) listener();
     await new Promise((resolve) => {
-      setTimeout(resolve, everyMs);
+      setTimeout(resolve, Math.max(everyMs, (1000 * (now?.queues.length ?? 0)) / maxQueuesPerSecond));
     });
   }
 }

@@ -41,9 +41,13 @@ internal sealed class NameListing(
     )
         : this(member, _ => readRows, tryWriteRow, combine) { }
 
-    public async Task<Problem?> ListAsync(RequestContext context)
+    /// <summary>Whether pages are sent as <see cref="CompressedReplies"/>, so their rows must not contain secrets.</summary>
+    public bool IsCompressed { get; init; }
+
+    public Task<Problem?> ListAsync(RequestContext context) => ListAsync(context, new QueryParameters(context.Http.Request));
+
+    public async Task<Problem?> ListAsync(RequestContext context, QueryParameters query)
     {
-        var query = new QueryParameters(context.Http.Request);
         int limit = query.Limit();
         byte[] after = ReadCursor(query);
         ReadConsistency consistency = query.Consistency();
@@ -54,7 +58,11 @@ internal sealed class NameListing(
         if (context.MarkRead(reads) is { } undecided)
             return undecided;
         (IReadOnlyList<NamedRows.Row> page, bool hasMore) = NamedRows.Merge(combine?.Invoke(reads) ?? reads, limit);
-        return await context.WriteAsync(StatusCodes.Status200OK, context.Server.Clock.WallUnixMs, (reply, nowMs) =>
+        return IsCompressed
+            ? await context.WriteCompressedAsync(context.Server.Clock.WallUnixMs, TryWritePage)
+            : await context.WriteAsync(StatusCodes.Status200OK, context.Server.Clock.WallUnixMs, TryWritePage);
+
+        bool TryWritePage(ReplyWriter reply, long nowMs)
         {
             reply.BeginObject();
             reply.BeginArray(_member);
@@ -70,7 +78,7 @@ internal sealed class NameListing(
                 reply.Member("next"u8, Base64Url.EncodeToString(Encoding.UTF8.GetBytes(page[^1].Name)));
             reply.EndObject();
             return true;
-        });
+        }
     }
 
     /// <summary>Responds with the single resource that a read returned.</summary>

@@ -19,17 +19,12 @@ namespace RaftQueue.Server.Endpoints;
 /// </summary>
 internal static class QueueEndpoints
 {
-    private static readonly NameListing Listing = new(
-        "queues",
-        static (context, consistency, after, limit) =>
-            context.Services.Queues.ListAsync(context.Caller, consistency, after, limit),
-        static (ReplyWriter reply, Caller caller, ShardId _, scoped ref MessagePackReader row, long nowMs) =>
-            QueueReplies.TryWriteQueue(reply, caller, ref row, nowMs)
-    );
+    private static readonly NameListing Listing = CreateListing(hasHeaders: true);
+    private static readonly NameListing ListingWithoutHeaders = CreateListing(hasHeaders: false);
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes.MapGetAndHead("/v1/queues", server.Handle(AccessPolicy.Read, WorkLane.NewWork, Listing.ListAsync));
+        routes.MapGetAndHead("/v1/queues", server.Handle(AccessPolicy.Read, WorkLane.NewWork, ListAsync));
         routes.MapGetAndHead("/v1/queues/{queue}", server.Handle(AccessPolicy.Read, WorkLane.NewWork, GetAsync));
         routes.MapPut(
             "/v1/queues/{queue}",
@@ -52,6 +47,25 @@ internal static class QueueEndpoints
                 ControlAsync(context, server.Services.Queues.ResumeAsync)
             )
         );
+    }
+
+    /// <summary>Default headers are the only settings that can hold secrets.</summary>
+    private static NameListing CreateListing(bool hasHeaders) =>
+        new(
+            "queues",
+            static (context, consistency, after, limit) =>
+                context.Services.Queues.ListAsync(context.Caller, consistency, after, limit),
+            (ReplyWriter reply, Caller caller, ShardId _, scoped ref MessagePackReader row, long nowMs) =>
+                QueueReplies.TryWriteQueue(reply, hasHeaders && caller.ReadsPayloads, ref row, nowMs)
+        )
+        {
+            IsCompressed = !hasHeaders,
+        };
+
+    private static Task<Problem?> ListAsync(RequestContext context)
+    {
+        var query = new QueryParameters(context.Http.Request);
+        return (query.Bool("hideHeaders") ? ListingWithoutHeaders : Listing).ListAsync(context, query);
     }
 
     private static async Task<Problem?> GetAsync(RequestContext context)

@@ -130,6 +130,6 @@ internal static class StatisticsEndpoints
             ["expiredLeases"] = each.ExpiredLeases,
             ["lastLostAt"] = each.LastLostMs > 0 ? JsonReply.Time(each.LastLostMs) : null,
         });
-        return await context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["workers"] = rows });
+        return await context.WriteCompressedAsync(JsonReply.Write(new JsonObject { ["workers"] = rows }));
     }
 }

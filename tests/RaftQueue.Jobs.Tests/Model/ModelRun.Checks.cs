@@ -52,6 +52,7 @@ public sealed partial class ModelRun
         Assert.Equal(_model.Schedules.Select(_model.TextOf), _local.Schedules());
         CompareAccess();
         CompareQuotas();
+        CompareDeadDependents();
         CompareNextDue();
         AssertSamePages(_local, _follower);
     }

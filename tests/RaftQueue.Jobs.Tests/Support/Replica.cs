@@ -80,6 +80,15 @@ public sealed class Replica : IDisposable
     /// <summary>Returns the encoded results of the last entry.</summary>
     public List<byte[]> Results() => Output.Results.ConvertAll(result => Output.Encoded(result).ToArray());
 
+    /// <summary>Counts the dead dependents of a cluster with one shard.</summary>
+    public List<(string Queue, long Dead, long Orphaned)> CountDeadDependents()
+    {
+        var tally = new DeadDependentTally(shards: 1);
+        while (tally.NextShard is not null)
+            Store.Lists.Count(tally);
+        return [.. tally.Queues];
+    }
+
     /// <summary>Returns the job as text, or null if it does not exist.</summary>
     public string? Job(JobId id) => Snapshot(id)?.ToString();
 

@@ -100,6 +100,8 @@ internal static class RoleMatrix
         new("GET /v1/throughput", Read),
         new("GET /v1/stats", Read),
         new("GET /v1/stats/workers", Read),
+        new("GET /v1/stats/dependents", Read),
+        new("GET /v1/stats/schedules", Read),
         new("GET /metrics", "read metrics"),
         new("GET /v1/audit", Read) { NeedsAllQueues = true },
         new("GET /v1/tokens", Admin),

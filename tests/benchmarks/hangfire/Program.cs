@@ -2,6 +2,7 @@
 //
 // Arguments: the application's URL; "raftqueue", "embedded" or "postgresql"; the nodes, the directory or the connection string;
 // and "startup" or "request", which is when the storage is created, or "server", which also runs the jobs.
+// For statistics.sh, the arguments are "statistics" and the addresses of two empty nodes.
 using Hangfire;
 using Hangfire.PostgreSql;
 using Microsoft.AspNetCore.Builder;
@@ -9,6 +10,14 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftQueue.HangfireBurst;
+
+if (args is ["statistics", var small, var large])
+{
+    double ratio = await Statistics.CompareAsync(small, large);
+    Console.WriteLine($"ratio of the means: {ratio:F2}");
+    Environment.ExitCode = ratio <= 3 ? 0 : 1;
+    return;
+}
 
 if (
     args

@@ -1,6 +1,5 @@
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Views;
-using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
@@ -11,13 +10,13 @@ namespace RaftQueue.Server.Contracts;
 public static class QueueReplies
 {
     /// <summary>Writes one queue. <paramref name="nowMs"/> is the time used to compute the age of the oldest ready job.</summary>
-    public static bool TryWriteQueue(ReplyWriter reply, Caller caller, scoped ref MessagePackReader body, long nowMs)
+    public static bool TryWriteQueue(ReplyWriter reply, bool showsHeaders, scoped ref MessagePackReader body, long nowMs)
     {
         if (!QueueView.TryRead(ref body, out QueueView queue))
             return false;
         reply.BeginObject();
         reply.Member("name"u8, queue.Name);
-        bool hidesHeaders = !caller.ReadsPayloads && !DefaultHeaders.Find(queue.Settings).IsEmpty;
+        bool hidesHeaders = !showsHeaders && !DefaultHeaders.Find(queue.Settings).IsEmpty;
         if (hidesHeaders)
             reply.Member("payloadHidden"u8, true);
         reply.Name("settings"u8);

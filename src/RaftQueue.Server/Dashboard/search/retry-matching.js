@@ -1,5 +1,5 @@
 // Retries the dead jobs that have one failure reason. A bulk operation cannot filter by reason, but it can by error text or ID.
-import { change, get, getAll } from '../api.js';
+import { change, get, getQueues } from '../api.js';
 import { queryOf } from '../address.js';
 import { countSelected } from '../bulk.js';
 import { headline, withoutIds } from '../format.js';
@@ -44,7 +44,7 @@ export async function countMatching(filter, reason, report) {
   const filters =
     filter.queue || !isRestricted()
       ? [byText]
-      : (await getAll('queues')).filter(({ counts }) => counts.dead > 0).map(({ name }) => ({ ...byText, queue: name }));
+      : (await getQueues()).filter(({ counts }) => counts.dead > 0).map(({ name }) => ({ ...byText, queue: name }));
   return { count, requests: filters.map((part) => ({ filter: part, countedAt })) };
 }
 

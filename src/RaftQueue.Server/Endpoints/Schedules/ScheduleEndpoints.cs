@@ -69,19 +69,20 @@ internal static class ScheduleEndpoints
 
     private static ReadRows ReadFilter(QueryParameters query)
     {
-        (byte[] prefix, byte[] queue) = (ReadName("prefix"), ReadName("queue"));
+        (byte[] prefix, byte[] queue) = (ReadName(query, "prefix"), ReadName(query, "queue"));
         return (context, consistency, after, limit) =>
             context.Services.Schedules.ListAsync(context.Caller, consistency, after, limit, prefix, queue);
+    }
 
-        byte[] ReadName(string parameter)
-        {
-            if (query.Text(parameter) is not { } text)
-                return [];
-            byte[] name = Encoding.UTF8.GetBytes(text);
-            if (!QueueName.IsValid(name))
-                query.Errors.AddAt($"?{parameter}", $"Must have {LeaseRequest.NameCharacters}.");
-            return name;
-        }
+    /// <summary>Reads an optional parameter that is a name or the beginning of one.</summary>
+    internal static byte[] ReadName(QueryParameters query, string parameter)
+    {
+        if (query.Text(parameter) is not { } text)
+            return [];
+        byte[] name = Encoding.UTF8.GetBytes(text);
+        if (!QueueName.IsValid(name))
+            query.Errors.AddAt($"?{parameter}", $"Must have {LeaseRequest.NameCharacters}.");
+        return name;
     }
 
     private static Problem NotFound => Outcomes.Rejected(ResultCode.ScheduleNotFound)!;

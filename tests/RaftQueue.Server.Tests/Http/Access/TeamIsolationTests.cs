@@ -197,6 +197,26 @@ public sealed partial class TeamIsolationTests(TeamIsolationTests.Teams teams)
     }
 
     [Fact]
+    public async Task TheDeadDependentsAndSchedulesOfAnotherTeamAreNotCounted()
+    {
+        (string own, string other) = (teams.NewQueue(0), teams.NewQueue(1, "blue-dependents"));
+        foreach (string queue in List(own, other))
+        {
+            string parent = await teams.EnqueueAsync(Teams.Admin, queue, new { state = "dead" });
+            await teams.EnqueueAsync(Teams.Admin, queue, new { dependsOn = List(parent) });
+            await teams.OkAsync(Teams.Admin, $"PUT /v1/schedules/counted:{queue}", Schedule(queue, new { }));
+        }
+
+        Assert.Contains(other, $"{await teams.OkAsync(Teams.Admin, "GET /v1/stats/dependents")}", StringComparison.Ordinal);
+        string seen = $"{await teams.OkAsync(Red, "GET /v1/stats/dependents")}";
+        Assert.Contains(own, seen, StringComparison.Ordinal);
+        Assert.DoesNotContain(other, seen, StringComparison.Ordinal);
+        Assert.Equal(2, (int)(await teams.OkAsync(Teams.Admin, "GET /v1/stats/schedules?prefix=counted:"))["count"]!);
+        Assert.Equal(1, (int)(await teams.OkAsync(Red, "GET /v1/stats/schedules?prefix=counted:"))["count"]!);
+        Assert.Equal(400, (await teams.SendAsync(Red, "GET /v1/stats/schedules?prefix=a*")).Status);
+    }
+
+    [Fact]
     public async Task EventsAndWaitingWorkersOfAnotherTeamAreHidden()
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, "/v1/events");

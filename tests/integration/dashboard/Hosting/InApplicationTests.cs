@@ -9,6 +9,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Playwright;
 using RaftQueue.Client;
+using Xunit.Abstractions;
 using static Microsoft.Playwright.Assertions;
 
 namespace RaftQueue.Dashboard.Tests;
@@ -19,7 +20,7 @@ namespace RaftQueue.Dashboard.Tests;
 /// </summary>
 [Trait("Category", "Long")]
 [Collection(InChromium.Name)]
-public sealed partial class InApplicationTests(Chromium chromium) : IAsyncLifetime, IDisposable
+public sealed partial class InApplicationTests(Chromium chromium, ITestOutputHelper output) : IAsyncLifetime, IDisposable
 {
     private const string Fetch = "([method, url]) => fetch(url, { method, credentials: 'include' }).then((r) => r.status)";
 

@@ -1,0 +1,114 @@
+using System.Runtime.InteropServices;
+using RaftQueue.MessagePack;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>
+/// Counts the jobs that are dead because of a dependency. It is not part of the replicated state: the first read on a node
+/// scans the jobs, and their changes keep the counts current from then on.
+/// </summary>
+/// <remarks>
+/// The methods that an entry calls read no pages, so an entry does the same work whether or not its node keeps these counts.
+/// </remarks>
+internal sealed class DeadDependents(ShardState state)
+{
+    private const int ChecksPerStep = 1_024;
+    private const long ScanEnded = long.MaxValue;
+
+    private static readonly ListedJob AfterAllJobs = new(long.MaxValue, ulong.MaxValue, 0);
+
+    private readonly Dictionary<QueueState, long> _counts = [];
+    private readonly Dictionary<JobId, QueueState> _orphans = [];
+
+    /// <summary>The jobs that may have become orphans, or ceased to be, since the last read.</summary>
+    private readonly HashSet<JobId> _unchecked = [];
+
+    /// <summary>The continuation of <see cref="JobFinder.Find"/>. The jobs up to this position are counted.</summary>
+    private long _scanned;
+
+    /// <summary>May include deleted queues.</summary>
+    public IReadOnlyDictionary<QueueState, long> Counts => _counts;
+
+    /// <summary>The counted jobs with a dependency that was removed or cancelled. May include those of deleted queues.</summary>
+    public IReadOnlyDictionary<JobId, QueueState> Orphans => _orphans;
+
+    public static bool Includes(in JobRecord job) => job is { State: JobState.Dead, Reason: JobReason.Dependency };
+
+    public void Enter(QueueState queue, long slot, in JobRecord job)
+    {
+        if (IsCounted(slot, job))
+            Add(queue, IdOf(slot, job));
+    }
+
+    public void Leave(QueueState queue, long slot, in JobRecord job)
+    {
+        if (!IsCounted(slot, job))
+            return;
+        _unchecked.Remove(IdOf(slot, job));
+        _orphans.Remove(IdOf(slot, job));
+
+        // The scan skips the jobs of a deleted queue, which may therefore have no count.
+        if (_counts.Remove(queue, out long count) && count > 1)
+            _counts.Add(queue, count - 1);
+    }
+
+    public void DependencyChanged(long slot, in JobRecord job)
+    {
+        if (IsCounted(slot, job))
+            _unchecked.Add(IdOf(slot, job));
+    }
+
+    /// <summary>Does a bounded part of the pending work, and returns whether the counts and orphans are current.</summary>
+    public bool TryCatchUp(JobFinder finder)
+    {
+        long coldReads = state.Pages.Counters.ColdReads;
+        if (_scanned != ScanEnded)
+        {
+            Scan(finder);
+            return false;
+        }
+
+        foreach (JobId id in _unchecked.Take(ChecksPerStep).ToList().TakeWhile(_ => !finder.IsSlow(coldReads)))
+        {
+            _unchecked.Remove(id);
+            if (state.TryFind(id, out JobRecord job) && IsOrphan(job))
+                _orphans[id] = state.Queues.At(job.Queue);
+            else
+                _orphans.Remove(id);
+        }
+
+        if (_unchecked.Count == 0)
+            _unchecked.TrimExcess();
+        return _unchecked.Count == 0;
+    }
+
+    private void Scan(JobFinder finder)
+    {
+        using var found = new PooledBuffer();
+        long next = finder.Find(new JobFilter { States = 1 << (int)JobState.Dead }, default, AfterAllJobs, _scanned, found);
+        _scanned = next == 0 ? ScanEnded : next;
+        foreach (ListedJob dead in MemoryMarshal.Cast<byte, ListedJob>(found.WrittenSpan))
+        {
+            if (state.Jobs.Load(dead.Slot) is var job && Includes(job))
+                Add(state.Queues.At(job.Queue), IdOf(dead.Slot, job));
+        }
+    }
+
+    private void Add(QueueState queue, JobId id)
+    {
+        _counts[queue] = _counts.GetValueOrDefault(queue) + 1;
+        _unchecked.Add(id);
+    }
+
+    private bool IsOrphan(in JobRecord job) =>
+        state.Dependencies.Unmet.Worst(job.Sequence, out long record) switch
+        {
+            UnmetDependency.Lost => true,
+            UnmetDependency.Failed => state.Dependencies[record].WasCancelled,
+            _ => false,
+        };
+
+    private bool IsCounted(long slot, in JobRecord job) => Includes(job) && JobLocations.PositionOf(slot) <= _scanned;
+
+    private JobId IdOf(long slot, in JobRecord job) => new(job.Sequence, state.Shard, slot);
+}

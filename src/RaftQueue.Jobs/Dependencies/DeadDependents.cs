@@ -12,7 +12,7 @@ namespace RaftQueue.Jobs;
 /// </remarks>
 internal sealed class DeadDependents(ShardState state)
 {
-    private const int ChecksPerStep = 1_024;
+    private const int LookupsPerStep = 2_048;
     private const long ScanEnded = long.MaxValue;
 
     private static readonly ListedJob AfterAllJobs = new(long.MaxValue, ulong.MaxValue, 0);
@@ -68,18 +68,20 @@ internal sealed class DeadDependents(ShardState state)
             return false;
         }
 
-        foreach (JobId id in _unchecked.Take(ChecksPerStep).ToList().TakeWhile(_ => !finder.IsSlow(coldReads)))
+        int lookups = 0;
+        foreach (JobId id in _unchecked)
         {
+            if (++lookups > LookupsPerStep || finder.IsSlow(coldReads))
+                return false;
             _unchecked.Remove(id);
-            if (state.TryFind(id, out JobRecord job) && IsOrphan(job))
+            if (state.TryFind(id, out JobRecord job) && IsOrphan(job, ref lookups))
                 _orphans[id] = state.Queues.At(job.Queue);
             else
                 _orphans.Remove(id);
         }
 
-        if (_unchecked.Count == 0)
-            _unchecked.TrimExcess();
-        return _unchecked.Count == 0;
+        _unchecked.TrimExcess();
+        return true;
     }
 
     private void Scan(JobFinder finder)
@@ -100,13 +102,21 @@ internal sealed class DeadDependents(ShardState state)
         _unchecked.Add(id);
     }
 
-    private bool IsOrphan(in JobRecord job) =>
-        state.Dependencies.Unmet.Worst(job.Sequence, out long record) switch
+    private bool IsOrphan(in JobRecord job, ref int lookups)
+    {
+        Dependencies dependencies = state.Dependencies;
+        if (dependencies.Unmet.Worst(job.Sequence, out _) == UnmetDependency.Lost)
+            return true;
+        var stored = new StoredDependencies(state.Jobs.Rare(job).DependsOn);
+        for (int i = 0; i < stored.Count; i++, lookups++)
         {
-            UnmetDependency.Lost => true,
-            UnmetDependency.Failed => state.Dependencies[record].WasCancelled,
-            _ => false,
-        };
+            DependencyRecord record = dependencies[stored[i]];
+            if (record.WasCancelled && dependencies.Unmet.Any(job.Sequence, UnmetDependency.Failed, record.Number, record.Number))
+                return true;
+        }
+
+        return false;
+    }
 
     private bool IsCounted(long slot, in JobRecord job) => Includes(job) && JobLocations.PositionOf(slot) <= _scanned;
 

@@ -8,9 +8,12 @@ public sealed partial class ModelRun
 {
     private void CompareDeadDependents()
     {
+        // A dependent is checked again only when it has been notified of a cancellation.
+        if (_local.Store.HasDueWork)
+            return;
         List<ModelJob> dead =
         [
-            .. _model.Jobs.Where(job => job is { State: JobState.Dead, EndedByDependency: true, Queue.IsDeleted: false }),
+            .. _model.Jobs.Where(job => _model.Find(job.Sequence) is { State: JobState.Dead, EndedByDependency: true }),
         ];
         HashSet<ModelJob> orphans =
         [

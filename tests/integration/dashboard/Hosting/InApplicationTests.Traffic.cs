@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-using System.Diagnostics;
 using Microsoft.Playwright;
 using RaftQueue.Client;
 using static Microsoft.Playwright.Assertions;
@@ -51,22 +49,18 @@ public sealed partial class InApplicationTests
     /// <summary>Measures all responses from the start of one sample of the queues to that of the next.</summary>
     private static async Task<double> MeasureBytesPerSecondAsync(IPage page)
     {
-        var requests = new ConcurrentQueue<IRequest>();
-        await WaitForSampleAsync();
-        var clock = Stopwatch.StartNew();
-        page.RequestFinished += Record;
-        await WaitForSampleAsync();
-        page.RequestFinished -= Record;
-        clock.Stop();
-        RequestSizesResult[] sizes = await Task.WhenAll(requests.Select(request => request.SizesAsync()));
-        return sizes.Sum(size => size.ResponseHeadersSize + size.ResponseBodySize) / clock.Elapsed.TotalSeconds;
-
-        void Record(object? sender, IRequest request) => requests.Enqueue(request);
-
-        Task WaitForSampleAsync() =>
-            page.WaitForRequestAsync(request =>
-                request.Url.Contains("v1/queues?", StringComparison.Ordinal)
-                && !request.Url.Contains("cursor", StringComparison.Ordinal)
-            );
+        const string Measure = """
+            () => {
+              const all = performance.getEntriesByType('resource');
+              const [from, to] = all.filter(({ name }) => name.includes('v1/queues?') && !name.includes('cursor'));
+              if (!to) return 0;
+              const between = all.filter(({ startTime }) => startTime >= from.startTime && startTime < to.startTime);
+              return (1000 * between.reduce((sum, each) => sum + each.transferSize, 0)) / (to.startTime - from.startTime);
+            }
+            """;
+        await page.EvaluateAsync("() => { performance.clearResourceTimings(); }");
+        double rate = 0;
+        await Eventually.TrueAsync(async () => (rate = await page.EvaluateAsync<double>(Measure)) > 0);
+        return rate;
     }
 }

@@ -116,8 +116,7 @@ internal sealed class MonitoringApi(RaftQueueStorage storage) : JobStorageMonito
 
     private MonitoredJob? Find(string id) => Blocking.Wait(() => _search.FindAsync(id));
 
-    private long Count(string state, string? queue = null) =>
-        Blocking.Wait(() => _search.CountAsync(queue, state)).Counts[state];
+    private long Count(string state, string? queue = null) => Blocking.Wait(() => _search.CountAsync(queue, state)).Counts[state];
 
     private List<MonitoredJob> Page(string state, int from, int count, string? queue = null)
     {

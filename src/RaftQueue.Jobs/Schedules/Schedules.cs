@@ -124,7 +124,9 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
 
     /// <summary>Counts the schedules whose names have a prefix, and whose queues match the <see cref="QueuePatterns"/>.</summary>
     public int CountOf(byte[] prefix, byte[] allowedQueues) =>
-        _byQueue.Values.Where(sum => QueuePatterns.Match(allowedQueues, sum.Queue)).Sum(sum => sum.Names.After([], prefix).Count());
+        _byQueue
+            .Values.Where(sum => QueuePatterns.Match(allowedQueues, sum.Queue))
+            .Sum(sum => sum.Names.After([], prefix).Count());
 
     /// <summary>Creates an empty record under an unused name.</summary>
     public long Create(ReadOnlySpan<byte> name)

@@ -62,7 +62,9 @@ internal static class CompressedReplies
     private static bool AcceptsGzip(HttpRequest request) =>
         request
             .GetTypedHeaders()
-            .AcceptEncoding.Any(coding => coding.Quality is not 0 && coding.Value.Equals(Gzip, StringComparison.OrdinalIgnoreCase));
+            .AcceptEncoding.Any(coding =>
+                coding.Quality is not 0 && coding.Value.Equals(Gzip, StringComparison.OrdinalIgnoreCase)
+            );
 
     private static async Task<Problem?> SendAsync(HttpResponse response, byte[] body)
     {

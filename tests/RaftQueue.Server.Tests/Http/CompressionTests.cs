@@ -37,7 +37,9 @@ public sealed class CompressionTests(TestNode node) : IClassFixture<TestNode>
     {
         await Task.WhenAll(CreateQueueAsync("queue-0"), CreateQueueAsync("queue-1"));
         JsonNode page = (await node.Http.GetReplyAsync("/v1/queues?hideHeaders=true&limit=1")).Json;
-        JsonNode queue = (await node.Http.GetReplyAsync($"/v1/queues?hideHeaders=true&cursor={page["next"]}")).Json["queues"]![0]!;
+        JsonNode queue = (await node.Http.GetReplyAsync($"/v1/queues?hideHeaders=true&cursor={page["next"]}")).Json["queues"]![
+            0
+        ]!;
         Assert.Equal("queue-1 true 99", $"{queue["name"]} {queue["payloadHidden"]} {queue["settings"]!["concurrency"]}");
         Assert.Equal(400, (await node.Http.GetReplyAsync("/v1/queues?hideHeaders=yes")).Status);
     }

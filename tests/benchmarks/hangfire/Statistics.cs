@@ -96,14 +96,20 @@ internal sealed class Statistics(string address) : IDisposable
     /// <summary>Adds failed jobs, of which the first has a continuation.</summary>
     private async Task FailAsync(int jobs)
     {
-        var failed = new { payload = _payload, state = "dead", error = "System.TimeoutException: The operation has timed out." };
+        var failed = new
+        {
+            payload = _payload,
+            state = "dead",
+            error = "System.TimeoutException: The operation has timed out.",
+        };
         JsonNode created = await EnqueueAsync(new { jobs = Enumerable.Repeat(failed, jobs) });
         await EnqueueAsync(new { payload = _continuation, dependsOn = new[] { $"{created["jobs"]![0]!["id"]}" } });
         Interlocked.Add(ref _expected.Failed, jobs);
         Interlocked.Increment(ref _expected.Awaiting);
     }
 
-    private async Task<JsonNode?> PayloadOfAsync(string id) => (await _http.GetFromJsonAsync<JsonNode>($"v1/jobs/{id}"))!["payload"];
+    private async Task<JsonNode?> PayloadOfAsync(string id) =>
+        (await _http.GetFromJsonAsync<JsonNode>($"v1/jobs/{id}"))!["payload"];
 
     private async Task<JsonNode> EnqueueAsync(object body)
     {

@@ -17,8 +17,8 @@ public sealed partial class InApplicationTests
         [
             .. Enumerable.Range(1, ManyQueues - 1).Select(_ => ($"tenant-{random.GetHexString(12, true)}", random.Next(1, 4))),
         ];
-        await Task.WhenAll(
-            queues.SelectMany(queue => Enumerable.Range(0, queue.Jobs).Select(_ => Client.EnqueueAsync(queue.Name, new NewJob())))
+        await Parallel.ForEachAsync(queues, new ParallelOptions { MaxDegreeOfParallelism = 32 }, async (queue, _) =>
+            await Task.WhenAll(Enumerable.Range(0, queue.Jobs).Select(_ => Client.EnqueueAsync(queue.Name, new NewJob())))
         );
         await VisitAsync("olga", isProxied: false, async page =>
         {

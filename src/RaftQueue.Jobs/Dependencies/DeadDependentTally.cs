@@ -60,11 +60,21 @@ public sealed class DeadDependentTally(int shards)
                 continue;
             }
 
-            // A job's successors include its children, which do not depend on it.
             at.Successor = position;
-            if (state.TryFind(id, out JobRecord job) && DeadDependents.Includes(job) && state.Jobs.Rare(job).Parent != orphan)
+            if (state.TryFind(id, out JobRecord job) && DeadDependents.Includes(job) && DependsOn(state, job, orphan))
                 AddOrphan(id, state.Queues.At(job.Queue));
         }
+    }
+
+    /// <summary>A job's successors include its children, which need not depend on it.</summary>
+    private static bool DependsOn(ShardState state, in JobRecord successor, JobId predecessor)
+    {
+        RareFields rare = state.Jobs.Rare(successor);
+        var stored = new StoredDependencies(rare.DependsOn);
+        bool depends = rare.Parent != predecessor;
+        for (int i = 0; i < stored.Count && !depends; i++)
+            depends = state.Dependencies[stored[i]].Job == predecessor;
+        return depends;
     }
 
     private void AddOrphan(JobId id, QueueState queue)

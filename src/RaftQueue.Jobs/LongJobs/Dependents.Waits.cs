@@ -52,6 +52,7 @@ internal sealed partial class Dependents
             _dependencies.Retain(kept[i]);
         _state.Successors.Remove(slot, job);
         _state.Unlink(slot, job);
+        _state.DeadDependents.DependencyChanged(slot, job);
         if (_jobs.Rare(job).Parent is { } parent)
             _state.Successors.Add(parent, id);
         for (int i = 0; i < kept.Count; i++)

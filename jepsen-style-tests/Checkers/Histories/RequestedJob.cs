@@ -14,6 +14,8 @@ public sealed class RequestedJob
 
     public string? UniqueKey { get; init; }
 
+    public string? DeduplicationKey { get; init; }
+
     [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
     public UniqueUntil Until { get; init; } = UniqueUntil.Finished;
 
@@ -59,6 +61,7 @@ public sealed class RequestedJob
         {
             Payload = Payload,
             UniqueKey = UniqueKey,
+            DeduplicationKey = DeduplicationKey,
             Until = Until,
             WindowMs = WindowMs,
             OnConflict = OnConflict,

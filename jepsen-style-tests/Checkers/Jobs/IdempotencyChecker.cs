@@ -37,6 +37,7 @@ public static class IdempotencyChecker
         }
 
         CheckPayloads(record);
+        DeduplicationChecker.Check(record);
         if (record.Truth is { } truth)
             CheckEmptyRepeats(record, truth);
     }

@@ -15,11 +15,12 @@ public static class UniqueChecker
     public static void Check(RunRecord record)
     {
         record.Truth?.RequireSame("P4");
+        HashSet<RequestedJob> repeated = DeduplicationChecker.RepeatedJobs(record);
         var keyed = record
             .History.Ok(OperationKind.Enqueue)
             .Where(call => !call.Replayed)
             .SelectMany(call =>
-                call.Jobs.Where(asked => asked is { UniqueKey: not null, Job: not null })
+                call.Jobs.Where(asked => asked is { UniqueKey: not null, Job: not null } && !repeated.Contains(asked))
                     .Select(asked => (Call: call, Requested: asked))
             );
         ILookup<string, Operation> openLeases = record

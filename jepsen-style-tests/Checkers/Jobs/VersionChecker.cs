@@ -12,11 +12,12 @@ public static class VersionChecker
     public static void Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);
+        HashSet<RequestedJob> repeated = DeduplicationChecker.RepeatedJobs(record);
         var keys = record
             .History.Ok(OperationKind.Enqueue)
             .Where(call => !call.Replayed)
             .SelectMany(
-                call => call.Jobs.Where(asked => asked is { IsInLine: true, Job: not null }),
+                call => call.Jobs.Where(asked => asked is { IsInLine: true, Job: not null } && !repeated.Contains(asked)),
                 (call, asked) => (call, asked)
             )
             .GroupBy(pair => (pair.call.Queue, pair.asked.UniqueKey));

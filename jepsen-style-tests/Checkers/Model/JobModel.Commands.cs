@@ -21,33 +21,33 @@ public sealed partial class JobModel
         requiresQueue &= Gates.HasPermanentQueues;
         if (requiresQueue && Queue(name) is null)
             return Head(ResultCode.QueueNotFound);
-        (ResultCode code, string rows) = EnqueueAll(name, single, specs);
+        (ResultCode code, List<string> rows) = Deduplication.Enqueue(name, specs, fresh => EnqueueAll(name, single, fresh));
         Queue(name)?.IsPermanent |= requiresQueue && code == ResultCode.Ok;
-        return code == ResultCode.Ok ? Accept(key, rows) : Head(code) + rows;
+        return code == ResultCode.Ok ? Accept(key, Rows(rows)) : Head(code) + Rows(rows);
     }
 
-    private (ResultCode Code, string Rows) EnqueueAll(string name, bool single, IReadOnlyList<PlainJob> specs)
+    private (ResultCode Code, List<string> Rows) EnqueueAll(string name, bool single, IReadOnlyList<PlainJob> specs)
     {
         ModelQueue? queue = Queue(name);
         if (queue is null && _queues.Count >= Settings.MaxQueues)
-            return (ResultCode.TooManyQueues, "");
+            return (ResultCode.TooManyQueues, []);
         bool isNewWork =
             RemoteUsage?.AreParentsLeased != true || !specs.All(spec => spec is { IsExternal: true, Parent: not null });
         if (StateIsFull)
-            return (ResultCode.StateFull, "");
+            return (ResultCode.StateFull, []);
         List<string> conflicts = UniqueConflicts(queue, specs);
         if (conflicts.Count > 0)
-            return (ResultCode.UniqueConflict, Rows(conflicts));
+            return (ResultCode.UniqueConflict, conflicts);
         if (queue is not null && isNewWork && CheckCapacity(queue, specs) is not ResultCode.Ok and var full)
-            return (full, "");
+            return (full, []);
         List<string> missing = Missing(queue, specs);
         if (missing.Count > 0)
-            return (ResultCode.JobNotFound, Rows(missing));
+            return (ResultCode.JobNotFound, missing);
         conflicts = _firing is null ? ReplacementConflicts(name, specs) : [];
         if (conflicts.Count > 0)
-            return (ResultCode.UniqueConflict, Rows(conflicts));
+            return (ResultCode.UniqueConflict, conflicts);
         if (ExceededQuota([name]) is var (exceeded, _))
-            return (exceeded, "");
+            return (exceeded, []);
         queue ??= AddQueue(name);
         BeginList(specs.SelectMany(spec => spec.DependsOn));
         Subscribe(specs.SelectMany(spec => spec.DependsOn));
@@ -57,13 +57,15 @@ public sealed partial class JobModel
             (ModelJob job, bool created, bool? replaced) = EnqueueOne(queue, spec, _firing is null ? _caller?.Owner ?? 0 : 0);
             string row = ResultText.Enqueued(job.Sequence, job.State, created, replaced);
             Last.Enqueued.Add((job, created, replaced));
+            if (!single)
+                Last.States.Add(job.State);
             rows.Add(single ? $"{row} {job.SnapshotForResponse(withPayload: false)}" : row);
             _earlier.Add(job);
         }
 
         EndList();
         TrimAfterFinish(); // a new job may have died immediately
-        return (ResultCode.Ok, Rows(rows));
+        return (ResultCode.Ok, rows);
     }
 
     private (ModelJob Job, bool Created, bool? Replaced) EnqueueOne(ModelQueue queue, PlainJob spec, ulong owner)

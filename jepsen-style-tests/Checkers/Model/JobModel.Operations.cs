@@ -203,8 +203,7 @@ public sealed partial class JobModel
     private bool IsGone(ModelQueue queue) =>
         (queue.Enqueued > 0 || queue.WasNamed)
         && queue.Counts.All(count => count == 0)
-        && queue.Keyed.Count == 0
-        && !queue.IsPermanent
+        && queue is { Keyed.Count: 0, DeduplicationKeys: 0, IsPermanent: false }
         && queue.Settings.IsEmpty
         && !queue.IsPaused
         && !IsNamed(queue)

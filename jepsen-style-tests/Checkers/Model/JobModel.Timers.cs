@@ -110,6 +110,9 @@ public sealed partial class JobModel
                 _timers.Remove(due);
                 _keys.Remove(due.Key);
                 break;
+            case ModelDeduplication.KeyEnds:
+                Deduplication.End(due);
+                break;
             case Trims:
                 ContinueTrimming(_everyQueue[(int)due.Key], due);
                 break;

@@ -113,6 +113,9 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     private ModelLines Lines => field ??= new(this);
 
+    private ModelDeduplication Deduplication =>
+        field ??= new(this, _timers, key => _keys.GetValueOrDefault(key) is { } first && first.Until > Now ? first.Effect : null);
+
     private ModelRetention Retention => field ??= new(this);
 
     public ModelQueue? Queue(string name) => _queues.GetValueOrDefault(name);

@@ -18,7 +18,7 @@ internal static class ClientCommands
         Encode(
             (in MessagePackWriter writer) =>
             {
-                EnqueueCommand.WriteStart(
+                RecordWriter record = EnqueueCommand.WriteStart(
                     writer,
                     Envelope(operation),
                     Encoding.UTF8.GetBytes(operation.Queue),
@@ -27,6 +27,7 @@ internal static class ClientCommands
                 );
                 foreach (PlainJob job in jobs)
                     job.Write(writer);
+                EnqueueCommand.WriteEnd(writer, record, requiresQueue: false, PlainJob.EncodeKeys(jobs));
             }
         );
 
@@ -233,6 +234,7 @@ internal static class ClientCommands
         {
             Payload = job.Payload is null ? "" : ViewText.PayloadText(job.PayloadKind, Encoding.UTF8.GetBytes(job.Payload)),
             UniqueKey = job.Key,
+            DeduplicationKey = job.DeduplicationKey,
             Until = job.Until,
             WindowMs = job.WindowMs,
             OnConflict = job.OnConflict,

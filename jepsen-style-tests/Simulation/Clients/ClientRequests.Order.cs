@@ -11,6 +11,14 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal sealed partial class ClientRequests
 {
+    private readonly RelayedRows _relayed = new();
+
+    private bool HasDeduplicationKeys =>
+        _node.Node!.Shards.All(shard => new VersionGates(_node.Node.ClusterVersionOf(shard)).HasDeduplicationKeys);
+
+    private ClientCall Relay() =>
+        Enqueue(_relayed.Next(OrderedQueue(), _step.Number, Urgent, _random), _relayed.Queue, key: null);
+
     private string OrderedQueue() => workload.Limits && OneIn(3) ? Workload.Limited[0] : "q0";
 
     /// <summary>Returns a job that is usually due and has no expiry, and that otherwise has any options.</summary>

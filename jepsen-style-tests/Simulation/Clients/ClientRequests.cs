@@ -42,6 +42,7 @@ internal sealed partial class ClientRequests(
         {
             StepKind.Repeat when shared.AnyKeyed(random) is { } keyed => Repeat(keyed),
             StepKind.EnqueueBatch when workload.Settings.StateHighWaterPages == 0 && OneIn(4) => EnqueueBacklog(),
+            StepKind.EnqueueBatch when HasDeduplicationKeys && OneIn(3) => Relay(),
             StepKind.EnqueueBatch => Enqueue(2 + (int)random.NextBelow(5)),
             StepKind.Lease => Lease(),
             StepKind.Ack
@@ -124,7 +125,7 @@ internal sealed partial class ClientRequests(
             IdempotencyKey = key,
             KeyBody = $"{_step.Number}",
             Jobs = plain.ConvertAll(ClientCommands.ToRequestedJob),
-            IsList = plain.Count > 1 || OneIn(8),
+            IsList = plain.Count > 1 || plain[0].DeduplicationKey is not null || OneIn(8),
         };
         return Submit(operation, ClientCommands.Enqueue(operation, plain));
     }

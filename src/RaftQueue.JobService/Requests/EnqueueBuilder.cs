@@ -52,9 +52,10 @@ public ref struct EnqueueBuilder
     }
 
     /// <param name="requiresQueue">See <see cref="EnqueueCommand.RequiresQueue"/>.</param>
-    public readonly NewJobs Finish(bool requiresQueue = false)
+    /// <param name="deduplicationKeys">See <see cref="EnqueueCommand.DeduplicationKeys"/>.</param>
+    public readonly NewJobs Finish(bool requiresQueue = false, ReadOnlySpan<byte> deduplicationKeys = default)
     {
-        EnqueueCommand.WriteEnd(new MessagePackWriter(_buffer), _record, requiresQueue);
+        EnqueueCommand.WriteEnd(new MessagePackWriter(_buffer), _record, requiresQueue, deduplicationKeys);
         if (!_isSingle)
             MessagePackPatching.SetCount(_buffer, _header, _count);
         return new NewJobs(_buffer, _queue, _isSingle, _dependencies)

@@ -4,9 +4,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Enqueues jobs atomically: <c>[ envelope, queue, single, [ job, … ] ; requiresQueue ]</c>. With <c>single</c>, the result
-/// contains the full job instead of one row per job. To write it, call <see cref="WriteStart"/>, then <see cref="JobSpec.Write"/>
-/// for each job, and then <see cref="WriteEnd"/> if it has an optional field.
+/// Enqueues jobs atomically: <c>[ envelope, queue, single, [ job, … ] ; requiresQueue, [ key, … ] ]</c>. With <c>single</c>,
+/// the result contains the full job instead of one row per job. To write it, call <see cref="WriteStart"/>, then
+/// <see cref="JobSpec.Write"/> for each job, and then <see cref="WriteEnd"/> if it has an optional field.
 /// </summary>
 public ref struct EnqueueCommand
 {
@@ -22,6 +22,12 @@ public ref struct EnqueueCommand
     /// <see cref="VersionGates.HasPermanentQueues"/>.
     /// </summary>
     public bool RequiresQueue;
+
+    /// <summary>
+    /// The encoded list with one <see cref="DeduplicationKey"/> for each job, or empty. Such a command is a batch whose jobs do
+    /// not depend on each other, because the job of a repetition may be gone.
+    /// </summary>
+    public ReadOnlySpan<byte> DeduplicationKeys;
 
     /// <summary>Whether any job has <c>onConflict: reject</c>, so that a unique key conflict rejects the whole batch.</summary>
     public bool HasReject;
@@ -43,6 +49,8 @@ public ref struct EnqueueCommand
     /// <summary>A reader positioned at the first job.</summary>
     public MessagePackReader Jobs;
 
+    private bool[]? _isHidden;
+
     public static RecordWriter WriteStart(
         in MessagePackWriter writer,
         in CommandEnvelope envelope,
@@ -58,10 +66,17 @@ public ref struct EnqueueCommand
         return record;
     }
 
-    public static void WriteEnd(in MessagePackWriter writer, RecordWriter record, bool requiresQueue)
+    public static void WriteEnd(
+        in MessagePackWriter writer,
+        RecordWriter record,
+        bool requiresQueue,
+        ReadOnlySpan<byte> keys = default
+    )
     {
         if (record.BeginOptional(requiresQueue))
             writer.WriteBool(true);
+        if (record.BeginOptional(!keys.IsEmpty))
+            writer.WriteRaw(keys);
     }
 
     /// <summary>Returns false unless every job is well formed and within <see cref="JobLimits"/>.</summary>
@@ -82,17 +97,54 @@ public ref struct EnqueueCommand
         {
             if (!JobSpec.TryRead(ref reader, out JobSpec job))
                 return false;
-            command.HasReplacement |= job.OnConflict == ConflictChoice.Replace;
-            command.HasRejectableReplacement |= job.IsRejectableReplacement;
-            command.HasReject |= job.OnConflict == ConflictChoice.Reject;
-            command.HasNewWork |= !job.IsExternal || job.Parent is null;
-            dependencies += new DependencyList(job.DependsOn).Count;
+            dependencies += command.Note(job);
         }
 
-        command.HasDependencies = dependencies > 0;
         return dependencies <= JobLimits.MaxDependencies
             && reader.TryReadOptionalFlag(ref rest, out command.RequiresQueue)
+            && (reader.TryReadAbsent(ref rest) || (reader.TryReadRaw(out command.DeduplicationKeys) && command.HasValidKeys()))
             && reader.TryEndRecord(rest);
+    }
+
+    /// <summary>Makes <see cref="ReadJobs"/> and the summary of the jobs pass over those at the marked indexes.</summary>
+    internal void Hide(bool[] isHidden)
+    {
+        _isHidden = isHidden;
+        HasReplacement = HasRejectableReplacement = HasReject = HasNewWork = HasDependencies = false;
+        for (var jobs = ReadJobs(); jobs.MoveNext(); )
+            Note(jobs.Current);
+    }
+
+    /// <summary>Adds a job to the summary, and returns the number of its dependencies.</summary>
+    private int Note(scoped in JobSpec job)
+    {
+        HasReplacement |= job.OnConflict == ConflictChoice.Replace;
+        HasRejectableReplacement |= job.IsRejectableReplacement;
+        HasReject |= job.OnConflict == ConflictChoice.Reject;
+        HasNewWork |= !job.IsExternal || job.Parent is null;
+        int dependencies = new DependencyList(job.DependsOn).Count;
+        HasDependencies |= dependencies > 0;
+        return dependencies;
+    }
+
+    private readonly bool HasValidKeys()
+    {
+        var keys = new MessagePackReader(DeduplicationKeys);
+        if (Single || !keys.TryReadArrayHeader(out int count) || count != Count)
+            return false;
+        for (int i = 0; i < count; i++)
+        {
+            if (!DeduplicationKey.TryRead(ref keys, out _))
+                return false;
+        }
+
+        for (var jobs = ReadJobs(); HasDependencies && jobs.MoveNext(); )
+        {
+            if (!DependencyList.RefersOnlyToFirst(jobs.Current.DependsOn, 0))
+                return false;
+        }
+
+        return true;
     }
 
     /// <summary>Reads only the queue's name, without validating the jobs.</summary>
@@ -103,10 +155,10 @@ public ref struct EnqueueCommand
             && reader.TryReadQueueName(out queue);
     }
 
-    public readonly JobReader ReadJobs() => new(Jobs, Count);
+    public readonly JobReader ReadJobs() => new(Jobs, Count, _isHidden);
 
     /// <summary>Enumerates the jobs that <see cref="TryRead"/> has validated.</summary>
-    public ref struct JobReader(MessagePackReader jobs, int count)
+    public ref struct JobReader(MessagePackReader jobs, int count, bool[]? isHidden)
     {
         private MessagePackReader _reader = jobs;
 
@@ -116,10 +168,14 @@ public ref struct EnqueueCommand
 
         public bool MoveNext()
         {
-            if (++Index >= count)
-                return false;
-            Invariant.That(JobSpec.TryRead(ref _reader, out Current), "the jobs were already validated");
-            return true;
+            while (++Index < count)
+            {
+                Invariant.That(JobSpec.TryRead(ref _reader, out Current), "the jobs were already validated");
+                if (isHidden?[Index] != true)
+                    return true;
+            }
+
+            return false;
         }
     }
 }

@@ -43,6 +43,9 @@ internal sealed partial class Enqueues(
     {
         if (!EnqueueCommand.TryRead(body, out EnqueueCommand command))
             return ResultCode.InvalidCommand;
+        var batch = DeduplicatedBatch.Of(_state, ref command);
+        if (batch is { IsAllRepeated: true })
+            return batch.Finish(queue: null);
         if (command.HasDependencies && IsAnyForbidden(command))
             return ResultCode.Forbidden;
         QueueState? queue = _queues.Find(command.Queue);
@@ -61,15 +64,14 @@ internal sealed partial class Enqueues(
             return ResultCode.JobNotFound;
         if (command.HasReplacement && occurrence is null && HasReplacementConflict(command))
             return ResultCode.UniqueConflict;
-        if (CheckQuotas(queue, command) is not ResultCode.Ok and var exceeded)
+        if (CheckQuotas(queue, command, batch?.NewBytes ?? 0) is not ResultCode.Ok and var exceeded)
             return exceeded;
 
         queue ??= _queues.Create(command.Queue);
         queue.Record.IsPermanent |= requiresQueue;
         _queues.MarkDirty(queue);
-        var writer = new MessagePackWriter(_entry.Reply);
-        if (_entry.NeedsResult && !command.Single)
-            writer.WriteRowsStart(command.Count);
+        if (_entry.NeedsResult && !command.Single && batch is null)
+            new MessagePackWriter(_entry.Reply).WriteRowsStart(command.Count);
         if (command.HasDependencies)
             PrepareDependencies(command);
         ulong owner = occurrence is null ? _state.Caller.Owner : 0;
@@ -86,14 +88,14 @@ internal sealed partial class Enqueues(
                 out bool isNew,
                 out bool? replaced
             );
-            if (_entry.NeedsResult)
-                WriteResult(writer, command.Single, isNew, replaced);
+            if (_entry.NeedsResult || batch is not null)
+                WriteResult(command.Single, batch, jobs.Index, isNew, replaced);
             if (command.HasDependencies)
                 _earlier.Add(new JobId(_jobs.Load(LastSlot).Sequence, _state.Shard, LastSlot));
         }
 
         EndList();
-        return ResultCode.Ok;
+        return batch?.Finish(queue) ?? ResultCode.Ok;
     }
 
     /// <summary>
@@ -169,30 +171,22 @@ internal sealed partial class Enqueues(
         _entry.MixOutcome((ulong)LastSlot);
     }
 
-    /// <summary>Writes the enqueue result for the job in <see cref="LastSlot"/>.</summary>
-    private void WriteResult(in MessagePackWriter writer, bool single, bool isNew, bool? replaced)
+    /// <summary>Writes the enqueue result for the job in <see cref="LastSlot"/>, or passes it to the batch.</summary>
+    private void WriteResult(bool single, DeduplicatedBatch? batch, int index, bool isNew, bool? replaced)
     {
+        var writer = new MessagePackWriter(_entry.Reply);
         JobRecord job = _jobs.Load(LastSlot);
-        if (single)
+        var row = new EnqueueRow(job.Sequence, LastSlot, job.State, isNew, !isNew, replaced);
+        if (batch is not null)
+            batch.SetResult(index, row);
+        else if (!single)
+            row.Write(writer);
+        else
         {
             writer.WriteRecordHeader(SingleEnqueueView.RequiredFields);
-        }
-        else
-        {
-            writer.WriteRecordHeader(EnqueueRow.RequiredFields);
-            writer.WriteUInt64(job.Sequence);
-            writer.WriteInt64(LastSlot);
-            writer.WriteInt64((byte)job.State);
-        }
-
-        writer.WriteBool(isNew);
-        writer.WriteBool(!isNew);
-        if (replaced is { } known)
-            writer.WriteBool(known);
-        else
-            writer.WriteNil();
-        if (single)
+            row.WriteOutcome(writer);
             views.WriteJob(writer, LastSlot, job, JobParts.Run, JobLimits.MaxInlineBytes);
+        }
     }
 
     /// <summary>
@@ -464,11 +458,12 @@ internal sealed partial class Enqueues(
     /// enqueue should not wait, because it creates no jobs, the queue does not allow waiting, or the queue can never hold that
     /// many. This method does not modify the state, so a unique key that has just expired may still count as taken.
     /// </summary>
-    public int RequiredCapacity(scoped in EnqueueCommand command)
+    public int RequiredCapacity(scoped EnqueueCommand command)
     {
         if (_queues.Find(command.Queue) is not { Settings.WaitsWhenFull: true } queue)
             return 0;
         Keys.BeginList();
+        _ = DeduplicatedBatch.Of(_state, ref command);
         int created = CountNew(queue, command, isReadOnly: true);
         return created <= queue.Settings.MaxJobs ? created : 0;
     }

@@ -58,6 +58,9 @@ public sealed partial class JobStore
             case TimerKind.Idempotency:
                 _idempotency.Remove(timer.Value);
                 break;
+            case TimerKind.Deduplication:
+                _state.Deduplication.Remove(timer.Value);
+                break;
             case TimerKind.Trim:
                 Trim(_queues.At((uint)timer.Value), timer);
                 break;

@@ -33,11 +33,11 @@ internal sealed partial class Enqueues
         return Math.Max(0, QueueBytes.OfContent(spec) - job.Payload.Length - _jobs.Rare(job).Content.Length);
     }
 
-    private ResultCode CheckQuotas(QueueState? queue, scoped in EnqueueCommand command)
+    private ResultCode CheckQuotas(QueueState? queue, scoped in EnqueueCommand command, long keyBytes)
     {
         if (!_state.Admission.AppliesTo(command.Queue))
             return ResultCode.Ok;
-        long bytes = 0;
+        long bytes = keyBytes;
         HashSet<ulong>? keys = null;
         for (var jobs = command.ReadJobs(); jobs.MoveNext(); )
         {

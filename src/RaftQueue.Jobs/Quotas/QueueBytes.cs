@@ -62,9 +62,12 @@ internal sealed class QueueBytes(ShardState state, OrderedTree keptResults)
 
     public void Add(in JobRecord job, long bytes)
     {
-        if (bytes == 0)
-            return;
-        QueueState queue = _last?.Page.Value == job.Queue ? _last : _last = state.Queues.At(job.Queue);
+        if (bytes != 0)
+            Add(_last?.Page.Value == job.Queue ? _last : _last = state.Queues.At(job.Queue), bytes);
+    }
+
+    public void Add(QueueState queue, long bytes)
+    {
         queue.Record.JobBytes += bytes;
         state.Root.JobBytes += bytes;
         state.Entry.Work.AddResized(bytes);

@@ -40,6 +40,7 @@ internal struct RootPage
     public const int KeyLinesHeader = 2880;
     public const int KeptJobsHeader = 2944;
     public const int SkipCountsHeader = 3008;
+    public const int DeduplicationHeader = 3072;
 
     private const ulong Magic = 0x30_31_73_62_6f_4a_51_52; // "RQJobs10"
     private const int SettingsField = 256;

@@ -47,6 +47,7 @@ internal sealed class ShardState
             new OrderedTree(pages, PageNumber.Root, RootPage.IdempotencyEndsHeader),
             Timers
         );
+        Deduplication = new DeduplicationKeys(this, RootPage.DeduplicationHeader);
         Queues = new QueueTable(
             pages,
             new RecordSlab(pages, PageNumber.Root, RootPage.QueuesHeader, QueueTable.DirectoryRecordSize),
@@ -100,6 +101,8 @@ internal sealed class ShardState
     public UniqueKeys Keys { get; }
 
     public IdempotencyKeys Idempotency { get; }
+
+    public DeduplicationKeys Deduplication { get; }
 
     public QueueTable Queues { get; }
 

@@ -109,6 +109,9 @@ public readonly record struct VersionGates(byte ClusterVersion)
     /// <summary>Whether an enqueue can require an existing queue, which then stays when it is empty.</summary>
     public bool HasPermanentQueues => ClusterVersion >= SafeDefaultsVersion;
 
+    /// <summary>Whether a job of a batch can have a <see cref="DeduplicationKey"/>.</summary>
+    public bool HasDeduplicationKeys => ClusterVersion >= SafeDefaultsVersion;
+
     /// <summary>Whether a dependency on a job that has succeeded refers to its result instead of copying it.</summary>
     public bool SharesStoredResults => ClusterVersion >= SafeDefaultsVersion;
 

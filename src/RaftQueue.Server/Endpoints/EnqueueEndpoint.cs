@@ -5,6 +5,7 @@ using RaftQueue.Jobs;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
+using RaftQueue.Server.Administration;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Http;
 
@@ -26,9 +27,29 @@ internal static class EnqueueEndpoint
         if (context.ReadQueue(out byte[] queue) is { } nameError)
             return nameError;
         ReadOnlyMemory<byte> trace = TraceParent(context.Http.Request);
-        var request = new EnqueueRequest(context.Server.Limits, context.Scratch, queue, key, trace);
+        ShardId shard = QueueName.ShardOf(queue, context.Server.Node.Shards.Count);
+        var request = new EnqueueRequest(context.Server.Limits, context.Scratch, queue, key, trace)
+        {
+            Outbox = new OutboxKeys(
+                context.Caller,
+                context.Http.Request.Path.Value ?? "",
+                key is null ? null : context.Http.Request.Headers[IdempotencyKey.HeaderName][0],
+                new VersionGates(context.Server.Node.ClusterVersionOf(shard)).HasDeduplicationKeys
+            ),
+        };
         if (context.Parse(request) is { } invalid)
             return invalid;
+        if (
+            request.HasDeduplicationKeys
+            && await ClusterVersionCheck.RequireAsync(
+                context,
+                VersionGates.SafeDefaultsVersion,
+                "The field deduplicationKey",
+                shard
+            )
+                is { } tooOld
+        )
+            return tooOld;
         if (request.Jobs!.HasDeadJobs)
             RequestAudit.NoteDeadJobs(context);
 

@@ -17,6 +17,7 @@ internal static class ByteRecount
         state.Queues.Open();
         state.Schedules.Open();
         List<(byte[] Queue, long Bytes)> parts = [.. OfJobs(state)];
+        parts.AddRange(state.Deduplication.Owners().Select(queue => (state.Queues.At(queue).Name, 80L)));
         Assert.Equal(parts.Sum(part => part.Bytes), replica.Store.Size.JobBytes);
         for (int i = 0; i < state.Queues.Count; i++)
             parts.Add((state.Queues[i].Name, state.Queues.ReadSettings(state.Queues[i]).Length));

@@ -121,7 +121,11 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
     private static CommandSample[] WithFieldsOfVersion5(CommandType type, FormatScenario state) =>
         type switch
         {
-            CommandType.Enqueue => [Rows(Bodies.Enqueue(Work, single: false, [new()], requiresQueue: true), "/3")],
+            CommandType.Enqueue =>
+            [
+                Rows(Bodies.Enqueue(Work, single: false, [new()], requiresQueue: true), "/3"),
+                Rows(Bodies.Enqueue(Work, single: false, [new() { DeduplicationKey = "d", FormerRequest = 9 }]), "/3", "/5"),
+            ],
             CommandType.Ack => [Rows(ItemBodies.Of(type, [new(state.Tokens[0]) { UnlessCancelled = true }]), "/1")],
             CommandType.Bulk => [new(Bodies.Bulk(BulkAction.Delete, FilterOfVersion5))],
             CommandType.Settings => [new(Bodies.Settings(Settings with { IsDefaultKeepDeadSet = true }))],

@@ -23,6 +23,7 @@ internal sealed partial class ClusterWorkload
         CopySchedules();
         ShareStoredResults();
         RequireQueues();
+        RepeatRows();
         SelectByFailure();
         BoundSchedules();
     }
@@ -169,6 +170,24 @@ internal sealed partial class ClusterWorkload
         Kill(queue, 1);
         Bulk(BulkAction.Delete, new() { Queue = queue, NotFailedSince = deployedAt });
         DeleteQueue(queue);
+    }
+
+    private void RepeatRows()
+    {
+        string queue = QueueOf(0, "relayed");
+        PlainJob Row(string key) => new() { DeduplicationKey = key, FormerRequest = 7_001 };
+        cluster.Enqueue(
+            queue,
+            new PlainJob
+            {
+                Key = "a",
+                Until = UniqueUntil.Window,
+                WindowMs = 60_000,
+            }
+        );
+        cluster.Enqueue(queue, Row("a"), Row("b"), new(), Row("b"));
+        cluster.Run(queue, CommandType.Enqueue, Bodies.Enqueue(queue, single: false, [new()], idempotency: (7_000, 0)));
+        cluster.Enqueue(queue, Row("b"), Row("c"));
     }
 
     private void RequireQueues()

@@ -83,6 +83,7 @@ internal static class CommandExamples
     private static (CommandType Type, byte[][] Bodies)[] OfVersion5() =>
         [
             (CommandType.Enqueue, [Bodies.Enqueue("q", true, [new PlainJob()], requiresQueue: true)]),
+            (CommandType.Enqueue, [Bodies.Enqueue("q", false, [new(), new() { DeduplicationKey = "d", FormerRequest = 9 }])]),
             (CommandType.Ack, [ItemBodies.Of(CommandType.Ack, [new(Tokens[0]) { UnlessCancelled = true }])]),
             (CommandType.Bulk, [Bodies.Bulk(BulkAction.Cancel, new() { HoldsGroup = true })]),
             (CommandType.Bulk, [Bodies.Bulk(BulkAction.Delete, new() { HasUnreadMessages = true })]),

@@ -37,6 +37,8 @@ public sealed class DefaultsModelTests
         .. Each("changes that {0}", "only reformatted a payload", "would have cleared a resume state"),
         "copies with a schedule",
         "jobs of different types with one key",
+        .. Each("repetitions {0}", "in one batch", "of a stored job", "of a removed job", "of a unique key", "of a request"),
+        "deduplication keys that expired",
     ];
 
     /// <summary>The seeds are fixed, so that the test can require that every combination was reached.</summary>

@@ -71,6 +71,8 @@ public sealed partial class ModelRun
     {
         if (choices.OneIn(12))
             EnqueueBySchedule(choices);
+        if (choices.OneIn(4))
+            EnqueueRows(choices);
         List<PlainJob> jobs = [];
         for (int i = 1 + choices.Below(3); i > 0; i--)
             jobs.Add(choices.OneIn(3) ? WithDependencies(Version(choices), choices, jobs.Count) : Version(choices));
@@ -78,6 +80,30 @@ public sealed partial class ModelRun
         Add(CommandType.Enqueue, Bodies.Enqueue(queue, false, jobs, requiresQueue: requiresQueue), () =>
             _model.Enqueue(queue, false, jobs, null, requiresQueue)
         );
+    }
+
+    /// <summary>Sends few rows again and again, in all their forms. Below version 5, both sides must ignore their keys.</summary>
+    private void EnqueueRows(Choices choices)
+    {
+        List<PlainJob> jobs = [];
+        for (int i = 1 + choices.Below(4); i > 0; i--)
+        {
+            PlainJob job = Version(choices) with
+            {
+                DeduplicationKey = choices.Of(null, "x", "y", $"row {choices.Below(8)}", $"row {choices.Below(8)}"),
+                FormerRequest = choices.OneIn(2) ? 101 + choices.Below(3) : null,
+                KeepMs = choices.OneIn(2) ? 0 : null,
+            };
+            job = job.Key is not null && choices.OneIn(5) ? job with { OnConflict = ConflictChoice.Reject } : job;
+            job = job.Key is not null && choices.OneIn(5) ? job with { Until = UniqueUntil.Window, WindowMs = 900 } : job;
+            jobs.Add(job);
+        }
+
+        string queue = BusyQueue(choices);
+        (int Hash, int Body)? key = choices.OneIn(3) ? (101 + choices.Below(3), 0) : null;
+        // The hash in an encoded envelope is one more than its argument.
+        byte[] body = Bodies.Enqueue(queue, false, jobs, key is { } given ? (given.Hash - 1, given.Body) : null);
+        Add(CommandType.Enqueue, body, () => _model.Enqueue(queue, false, jobs, key));
     }
 
     private void EnqueueBySchedule(Choices choices)

@@ -28,7 +28,7 @@ public static class Bodies
                 );
                 foreach (PlainJob job in jobs)
                     job.Write(writer);
-                EnqueueCommand.WriteEnd(writer, record, requiresQueue);
+                EnqueueCommand.WriteEnd(writer, record, requiresQueue, PlainJob.EncodeKeys(jobs));
             }
         );
 

@@ -44,8 +44,8 @@ class EnqueueTests(Case):
 
         sent = proxy.requests[0].body["jobs"]
         fields = api("GET", "../openapi/v1.json")["components"]["schemas"]["JobSpec"]["properties"]
-        # Only create_external sets a parent.
-        self.assertEqual(set(fields) - {"parent", "parentRevision"}, {name for job in sent for name in job})
+        # Only create_external sets a parent, and only the outbox relay a deduplication key.
+        self.assertEqual(set(fields) - {"parent", "parentRevision", "deduplicationKey"}, {name for job in sent for name in job})
         self.assertEqual(
             [2000, 3000, 4000, 5000], [sent[0][name + "Ms"] for name in ("timeout", "expireAfter", "keep", "keepDead")]
         )

@@ -9,7 +9,7 @@ const { schemas } = JSON.parse(readFileSync(process.argv[2], "utf8")).components
 // Each row has a schema or a field of one, the client's type for it, and the fields that the type does not have.
 const models = [
   // The client converts payloadBase64 from and to a payload of bytes. Only createExternal sets a parent.
-  ["JobSpec", "api.NewJob", "payloadBase64 parent parentRevision"],
+  ["JobSpec", "api.NewJob", "deduplicationKey payloadBase64 parent parentRevision"],
   ["Job", "api.Job", "payloadBase64"],
   ["LeasedJob", "leases.LeasedJob", "payloadBase64"],
   ["Retry", "api.JobOptions['retry']"],

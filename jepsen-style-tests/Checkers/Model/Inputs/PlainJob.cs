@@ -89,6 +89,12 @@ public sealed record PlainJob
 
     public long ScheduledForMs { get; init; }
 
+    /// <summary>The job's key in a batch, which <see cref="EncodeKeys"/> writes.</summary>
+    public string? DeduplicationKey { get; init; }
+
+    /// <inheritdoc cref="Jobs.DeduplicationKey.FormerRequest"/>
+    public Int128? FormerRequest { get; init; }
+
     /// <summary>
     /// The final state of a job that is stored without taking its key: cancelled if its parent's cancellation was requested, and
     /// dead if it could not replace the holder. It is not encoded.
@@ -171,6 +177,23 @@ public sealed record PlainJob
             ScheduledForMs = ScheduledForMs,
         };
         spec.Write(writer);
+    }
+
+    /// <summary>Encodes the deduplication keys of a batch. Returns an empty array if there are none.</summary>
+    public static byte[] EncodeKeys(IReadOnlyList<PlainJob> jobs)
+    {
+        if (jobs.All(job => job.DeduplicationKey is null))
+            return [];
+        using var buffer = new PooledBuffer();
+        var writer = new MessagePackWriter(buffer);
+        writer.WriteArrayHeader(jobs.Count);
+        foreach (PlainJob job in jobs)
+        {
+            byte[] former = job.FormerRequest is { } request ? BitConverter.GetBytes(request) : [];
+            new DeduplicationKey { Text = Utf8(job.DeduplicationKey), FormerRequest = former }.Write(writer);
+        }
+
+        return buffer.WrittenSpan.ToArray();
     }
 
     /// <summary>Encodes limit names in the command format. Returns an empty array if there are none.</summary>

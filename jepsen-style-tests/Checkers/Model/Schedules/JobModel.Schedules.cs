@@ -205,12 +205,12 @@ public sealed partial class JobModel
         (_firing, _firedFor) = (schedule, time);
         PlainJob job = Gates.AlignsScheduleWindows ? aligned : schedule.Spec.Job;
         Last = new ModelEffect();
-        (ResultCode Code, string Rows) done = EnqueueAll(schedule.Spec.Queue, single: true, [job]);
+        (ResultCode code, List<string> rows) = EnqueueAll(schedule.Spec.Queue, single: true, [job]);
         _firing = null;
-        if (done.Code != ResultCode.Ok)
-            return done;
+        if (code != ResultCode.Ok)
+            return (code, Rows(rows));
         schedule.Last = Last.Enqueued[0].Job;
         UpdateTimer(schedule);
-        return done;
+        return (code, Rows(rows));
     }
 }

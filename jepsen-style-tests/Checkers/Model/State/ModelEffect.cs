@@ -15,6 +15,9 @@ public sealed class ModelEffect
 
     public List<(ModelJob Job, bool Created, bool? Replaced)> Enqueued { get; } = [];
 
+    /// <summary>The states that the response to a batch enqueue reports.</summary>
+    public List<JobState> States { get; } = [];
+
     public List<LeaseVerbStatus> Statuses { get; } = [];
 
     public List<ModelJob> Granted { get; } = [];

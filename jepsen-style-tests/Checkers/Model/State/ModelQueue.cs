@@ -109,6 +109,9 @@ public sealed class ModelQueue
     /// <summary>Whether an SQS client has sent to the queue, which then stays when it is empty.</summary>
     public bool IsPermanent { get; set; }
 
+    /// <summary>The number of the queue's deduplication keys whose timers have not fired.</summary>
+    public int DeduplicationKeys { get; set; }
+
     /// <summary>The jobs of each unique key in the order of their creation, including removed jobs that still hold it.</summary>
     public Dictionary<string, List<ModelJob>> Keyed { get; } = [];
 

@@ -249,10 +249,15 @@ internal static partial class CommandText
         Require.Readable(EnqueueCommand.TryRead(body, out EnqueueCommand command));
         var jobs = new List<PlainJob>(command.Count);
         MessagePackReader reader = command.Jobs;
+        var keys = new MessagePackReader(command.DeduplicationKeys);
+        bool hasKeys = keys.TryReadArrayHeader(out _);
         for (int i = 0; i < command.Count; i++)
         {
+            DeduplicationKey key = default;
             Require.Readable(JobSpec.TryRead(ref reader, out JobSpec spec));
-            jobs.Add(Plain(spec));
+            Require.Readable(!hasKeys || DeduplicationKey.TryRead(ref keys, out key));
+            Int128? former = key.FormerRequest.IsEmpty ? null : BitConverter.ToInt128(key.FormerRequest);
+            jobs.Add(Plain(spec) with { DeduplicationKey = ViewText.Text(key.Text), FormerRequest = former });
         }
 
         return model.Enqueue(Text(command.Queue), command.Single, jobs, KeyOf(command.Envelope), command.RequiresQueue);

@@ -32,7 +32,7 @@ internal struct QueueRecord
 
     /// <summary>
     /// The number of unique keys that are still reserved although their jobs have been removed, because the keys' deduplication
-    /// windows have not ended.
+    /// windows have not ended, and of the queue's <see cref="DeduplicationKeys"/>.
     /// </summary>
     public long HeldKeys;
 

@@ -50,6 +50,9 @@ internal enum TimerKind
     /// </summary>
     Limit = 10,
 
+    /// <summary>A deduplication key expires. Value: the slot of its record.</summary>
+    Deduplication = 11,
+
     /// <summary>A recurring schedule is due. Value: its slot.</summary>
     Schedule = 12,
 

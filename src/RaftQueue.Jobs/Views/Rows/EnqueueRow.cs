@@ -10,7 +10,31 @@ namespace RaftQueue.Jobs.Views;
 /// </summary>
 public readonly record struct EnqueueRow(ulong Sequence, long Slot, JobState State, bool Created, bool Duplicate, bool? Replaced)
 {
-    internal const int RequiredFields = 6;
+    private const int RequiredFields = 6;
+
+    /// <summary>Returns the result for a job whose <see cref="DeduplicationKey"/> was already used for this job.</summary>
+    internal static EnqueueRow OfRepetition(ulong sequence, long slot, JobState state) =>
+        new(sequence, slot, state, Created: false, Duplicate: true, Replaced: null);
+
+    internal void Write(in MessagePackWriter writer)
+    {
+        writer.WriteRecordHeader(RequiredFields);
+        writer.WriteUInt64(Sequence);
+        writer.WriteInt64(Slot);
+        writer.WriteInt64((byte)State);
+        WriteOutcome(writer);
+    }
+
+    /// <summary>Writes the fields with which a <see cref="SingleEnqueueView"/> begins too.</summary>
+    internal void WriteOutcome(in MessagePackWriter writer)
+    {
+        writer.WriteBool(Created);
+        writer.WriteBool(Duplicate);
+        if (Replaced is { } known)
+            writer.WriteBool(known);
+        else
+            writer.WriteNil();
+    }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out EnqueueRow row)
     {

@@ -22,6 +22,9 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
     private int _job;
     private int _earlierIds; // The number of job ids in the request's earlier lists.
 
+    /// <summary>Whether a job of the current list depends on another one of it.</summary>
+    public bool UsesRefs => _all?.Exists(static one => one.Slot == 0) == true;
+
     /// <summary>Starts another list of jobs in the same request, which has its own refs.</summary>
     public void BeginList()
     {

@@ -1,5 +1,6 @@
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
+using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
@@ -28,6 +29,12 @@ public sealed class EnqueueRequest(
     /// row per job for a batch.
     /// </summary>
     public bool IsSingle { get; private set; } = true;
+
+    /// <summary>Relates the request's keys to those of other outbox relays. Without it, no key is related.</summary>
+    public OutboxKeys? Outbox { get; init; }
+
+    /// <summary>Whether the client gave any job a deduplication key.</summary>
+    public bool HasDeduplicationKeys { get; private set; }
 
     /// <summary>The parsed jobs. They are complete only if the body is valid.</summary>
     public NewJobs? Jobs { get; private set; }
@@ -72,14 +79,40 @@ public sealed class EnqueueRequest(
         if (!ArrayItems.TryOpen(ref reader, _errors, name, 1, limits.BatchJobs, out ArrayItems jobs))
             return;
         var builder = new EnqueueBuilder(scratch.Command, queue, key, isSingle: false);
+        Dictionary<int, byte[]>? keys = null;
+        _parser.IsInBatch = true;
         while (jobs.Next(ref reader))
         {
             var job = new JobSpec();
             _parser.Read(ref reader, ref job);
             if (!_errors.Any)
                 builder.Add(job);
+            HasDeduplicationKeys |= _parser.DeduplicationKey is not null;
+            if ((_parser.DeduplicationKey ?? Outbox?.ImpliedBy(job)) is { } given)
+                (keys ??= [])[jobs.Count - 1] = given;
         }
 
-        Jobs = builder.Finish();
+        if (keys is null && jobs.Count == 1 && Outbox?.ImpliedByRequest() is { } implied)
+            keys = new() { [0] = implied };
+        bool usesRefs = keys is not null && _parser.Dependencies!.UsesRefs;
+        if (usesRefs && HasDeduplicationKeys)
+            _errors.Add(name, "The jobs of a batch with a deduplicationKey cannot depend on each other.");
+        Jobs = builder.Finish(deduplicationKeys: keys is null || usesRefs || _errors.Any ? default : Encode(keys, jobs.Count));
+    }
+
+    private ReadOnlySpan<byte> Encode(Dictionary<int, byte[]> keys, int count)
+    {
+        scratch.Payload.Clear(); // All jobs have been copied into the command.
+        var writer = new MessagePackWriter(scratch.Payload);
+        writer.WriteArrayHeader(count);
+        for (int i = 0; i < count; i++)
+        {
+            var each = new DeduplicationKey { Text = keys.GetValueOrDefault(i) };
+            if (HasDeduplicationKeys && Outbox is { } outbox)
+                each.FormerRequest = outbox.FormerRequestOf(each.Text);
+            each.Write(writer);
+        }
+
+        return scratch.Payload.WrittenSpan;
     }
 }

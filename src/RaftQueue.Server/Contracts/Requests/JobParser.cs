@@ -67,10 +67,19 @@ public sealed class JobParser(
     ];
 
     public static Fields Names { get; } =
-        new([.. Members, "parent", "parentRevision"]) { Remark = "application data goes under \"payload\"; " };
+        new([.. Members, "parent", "parentRevision", "deduplicationKey"])
+        {
+            Remark = "application data goes under \"payload\"; ",
+        };
 
     /// <summary>The parser for the jobs' dependencies, or null if the request does not allow dependencies.</summary>
     public DependencyParser? Dependencies => dependencies;
+
+    /// <summary>Whether the jobs are those of a batch, which can have deduplication keys.</summary>
+    public bool IsInBatch { get; set; }
+
+    /// <summary>The deduplication key of the job that was read last, or null.</summary>
+    public byte[]? DeduplicationKey { get; private set; }
 
     /// <summary>Reads the reader's current value as a job. If errors are recorded, the job must not be used.</summary>
     public void Read(scoped ref ValueReader reader, ref JobSpec job)
@@ -87,6 +96,7 @@ public sealed class JobParser(
     public void Begin()
     {
         _content.Begin();
+        DeduplicationKey = null;
         dependencies?.Begin();
         scratch.Payload.Clear();
         scratch.Limits.Clear();
@@ -141,6 +151,9 @@ public sealed class JobParser(
             case "dependsOn" or "onDependencyFailure" or "ref" or "state" or "error" or "parent" or "parentRevision":
                 ReadEnqueueOnlyField(ref reader, ref job, name);
                 break;
+            case "deduplicationKey":
+                ReadDeduplicationKey(ref reader, name);
+                break;
             case "jobs":
                 FieldReading.Reject(ref reader, _errors, name, "A job cannot contain other jobs.");
                 break;
@@ -181,6 +194,15 @@ public sealed class JobParser(
                     _errors.Add(name, "Is not a job id.");
                 break;
         }
+    }
+
+    private void ReadDeduplicationKey(scoped ref ValueReader reader, string name)
+    {
+        if (FieldReading.String(ref reader, _errors, name, limits.KeyBytes) is not { IsEmpty: false } key)
+            return;
+        DeduplicationKey = key.ToArray();
+        if (!IsInBatch)
+            _errors.Add(name, "Is only allowed for the jobs of a batch.");
     }
 
     private void ReadTimeLimit(scoped ref ValueReader reader, ref JobSpec job, string name)

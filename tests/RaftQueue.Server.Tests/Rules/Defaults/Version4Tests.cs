@@ -24,6 +24,7 @@ public sealed class Version4Tests
     [InlineData("PUT /v1/schedules/s", "{'queue':'q','cron':'@daily','startAt':'2030-01-01T00:00:00Z'}", "startAt")]
     [InlineData("PUT /v1/schedules/s", "{'queue':'q','cron':'@daily','endAt':'2030-01-01T00:00:00Z'}", "endAt")]
     [InlineData("PUT /v1/schedules/s", "{'queue':'q','everyMonths':1,'startAt':'2030-01-01T00:00:00Z'}", "everyMonths")]
+    [InlineData("POST /v1/queues/q/jobs", "{'jobs':[{'deduplicationKey':'row'}]}", "deduplicationKey")]
     [InlineData("POST /v1/leases/ack", Ack, "unlessCancelled")]
     [InlineData("POST /v1/leases", $"{{'queues':['q'],'finish':{Ack}}}", "unlessCancelled")]
     public Task ANewInputNeedsTheUpgrade(string request, string? body, string name) =>
@@ -85,10 +86,10 @@ public sealed class Version4Tests
             }
         );
 
-    private static Task RunAsync(Action<LongJobNode> test) =>
+    internal static Task RunAsync(Action<LongJobNode> test) =>
         LongJobNode.RunAsync(2, static options => options with { MaxClusterVersion = 4 }, test);
 
-    private static void Upgrade(LongJobNode node)
+    internal static void Upgrade(LongJobNode node)
     {
         node.Node.Restart(static options => options with { MaxClusterVersion = ClusterVersions.Newest });
         node.Node.Complete(Runtime.ClusterUpgrade.RunAsync(node.Node.Server.Node));

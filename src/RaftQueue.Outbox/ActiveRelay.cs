@@ -14,7 +14,7 @@ internal sealed class ActiveRelay(
 {
     public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    private const int MaxConcurrentQueues = 8;
+    private const int MaxConcurrentQueues = 32;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
@@ -108,7 +108,9 @@ internal sealed class ActiveRelay(
         }
 
         OutboxRow[] changed = [.. rows.Where(row => row.Hold is not null && (row.Hold, row.RejectionReason) != row.Stored)];
-        await held.HoldAsync(changed, lease, run.Abort).ConfigureAwait(false);
+        // The rows are in the order of their ids, so after a crash, the next relay holds the rest behind those that were stored.
+        foreach (OutboxRow[] some in changed.Chunk(OutboxTable.MaxStatementRows))
+            await held.HoldAsync(some, lease, run.Abort).ConfigureAwait(false);
         foreach (OutboxRow row in changed.Where(row => row.RejectionReason is not null))
             log.RowRejected(table.Database, row);
         await ReleaseAsync(

@@ -38,20 +38,22 @@ internal sealed class HeldRows(DbConnection connection, SqlDialect dialect)
         var firstIds = new Dictionary<string, long>(StringComparer.Ordinal);
         if (rows.Count == 0 || await DescribeAsync(cancellationToken).ConfigureAwait(false) is null)
             return firstIds;
-        string[] groups = [.. rows.Select(row => row.GroupKey).Distinct(StringComparer.Ordinal)];
-        await using DbCommand command = connection.CreateCommand();
-        command.CommandText = dialect.SelectFirstHeldIds(command.AddParameters(groups));
-        await using DbDataReader reader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
-        while (await reader.ReadAsync(cancellationToken).ConfigureAwait(false))
-            firstIds[reader.GetString(0)] = reader.GetInt64(1);
+        IEnumerable<string> groups = rows.Select(row => row.GroupKey).Distinct(StringComparer.Ordinal);
+        foreach (string[] some in groups.Chunk(OutboxTable.MaxStatementRows))
+        {
+            await using DbCommand command = connection.CreateCommand();
+            command.CommandText = dialect.SelectFirstHeldIds(command.AddParameters(some));
+            await using DbDataReader reader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
+            while (await reader.ReadAsync(cancellationToken).ConfigureAwait(false))
+                firstIds[reader.GetString(0)] = reader.GetInt64(1);
+        }
+
         return firstIds;
     }
 
     /// <summary>Stores the rows' <see cref="OutboxRow.Hold"/> and <see cref="OutboxRow.RejectionReason"/> atomically.</summary>
     public async Task HoldAsync(IReadOnlyCollection<OutboxRow> rows, RelayLease lease, CancellationToken cancellationToken)
     {
-        if (rows.Count == 0)
-            return;
         await using DbCommand command = connection.CreateCommand();
         command.CommandText =
             $"update {dialect.Outbox} set hold = {Cases(row => row.Hold)}, error = {Cases(row => row.RejectionReason)} "

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using RaftQueue.Client;
 
 namespace RaftQueue.Outbox;
 
@@ -21,13 +20,8 @@ internal sealed class OutboxRow
     private const int MaxDepth = 1000;
     private const int MaxReasonChars = 1000;
 
-    /// <summary>
-    /// The deduplication window. A relay may be down for this long between enqueuing a job and deleting its row without creating
-    /// a duplicate.
-    /// </summary>
-    private static readonly TimeSpan DeduplicationWindow = TimeSpan.FromDays(7);
-
     private string? _group;
+    private bool _isEmpty = true;
 
     public OutboxRow(long id, string key, string queue, string job)
     {
@@ -67,14 +61,14 @@ internal sealed class OutboxRow
     /// <summary>Identifies the row's group in its queue. A queue's rows without a group share one key.</summary>
     public string GroupKey { get; }
 
-    /// <summary>The job's JSON as it is sent to the cluster.</summary>
+    /// <summary>The job's JSON without its key, beginning with the brace.</summary>
     public byte[] Json { get; } = [];
 
-    /// <summary>
-    /// Whether the application set the job's <c>unique</c> option. The relay normally adds that option to deduplicate a row that
-    /// is sent twice; for such a job it uses an idempotency key instead.
-    /// </summary>
+    /// <summary>Whether the application set the job's <c>unique</c> option.</summary>
     public bool HasOwnUnique { get; private set; }
+
+    /// <summary>Whether the cluster has reported a conflict of this row in a batch, which earlier rows may have caused.</summary>
+    public bool MayConflict { get; set; }
 
     /// <summary>The <c>hold</c> and <c>error</c> columns at the time of the read.</summary>
     public (string? Hold, string? Error) Stored { get; init; }
@@ -113,6 +107,24 @@ internal sealed class OutboxRow
 
     /// <summary>Holds the row behind an earlier one. Only the first held row of a group has an error.</summary>
     public void HoldBehindEarlierRow() => (Hold, RejectionReason) = (GroupKey, null);
+
+    /// <summary>
+    /// Writes the job with its <see cref="Key"/>. For a cluster without deduplication keys, that is a unique key with the same
+    /// seven days. A job that already has a unique key then gets none, and needs an idempotency key.
+    /// </summary>
+    public void WriteJob(Stream json, bool hasDeduplicationKeys)
+    {
+        json.Write("{"u8);
+        if (hasDeduplicationKeys || !HasOwnUnique)
+        {
+            json.Write(hasDeduplicationKeys ? "\"deduplicationKey\":\""u8 : "\"unique\":{\"key\":\""u8);
+            json.Write(JsonEncodedText.Encode(Key).EncodedUtf8Bytes);
+            json.Write(hasDeduplicationKeys ? "\""u8 : "\",\"until\":\"window\",\"windowMs\":604800000}"u8);
+            json.Write(_isEmpty ? ""u8 : ","u8);
+        }
+
+        json.Write(Json.AsSpan(1));
+    }
 
     /// <summary>A reason can quote the job. The database would refuse a long text, a NUL or a lone surrogate.</summary>
     private static string? Storable(string? reason) =>
@@ -173,9 +185,8 @@ internal sealed class OutboxRow
     }
 
     /// <summary>
-    /// Returns the job with a <c>unique</c> option added, so that the cluster deduplicates the row if it is sent twice. A job
-    /// that already has this option keeps its own. A number as the group or as a header value becomes a string, because that is
-    /// what SQL's JSON functions make of an id column.
+    /// Inspects the job, and returns it with each number in the group or in a header value as a string, because a number is what
+    /// SQL's JSON functions make of an id column.
     /// </summary>
     /// <exception cref="JsonException">The job is not a JSON object.</exception>
     private byte[] Prepare(byte[] job)
@@ -184,29 +195,22 @@ internal sealed class OutboxRow
         reader.Read();
         if (reader.TokenType != JsonTokenType.StartObject)
             throw new JsonException("Found another JSON type.");
-        int copied = (int)reader.BytesConsumed;
-        bool isEmpty = true;
+        int copied = (int)reader.TokenStartIndex;
         var quotes = new List<int>();
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            isEmpty = false;
+            _isEmpty = false;
             HasOwnUnique |= reader.ValueTextEquals("unique"u8);
             if (UsesRefs(reader))
                 RejectionReason ??= RefsNotAllowed;
+            if (reader.ValueTextEquals("deduplicationKey"u8))
+                RejectionReason ??= "A job in an outbox cannot have a deduplicationKey, because the relay sets it.";
             ReadStrings(reader, quotes);
             reader.Skip();
         }
 
         reader.Read(); // throws if there is trailing content
-        using var json = new MemoryStream(job.Length + 200);
-        json.Write("{"u8);
-        if (!HasOwnUnique)
-        {
-            string key = JsonSerializer.Serialize(Key, ClientJson.Default.String);
-            string unique = $$"""{"key":{{key}},"until":"window","windowMs":{{DeduplicationWindow.TotalMilliseconds}}}""";
-            json.Write(Encoding.UTF8.GetBytes($"\"unique\":{unique}{(isEmpty ? "" : ",")}"));
-        }
-
+        using var json = new MemoryStream(job.Length + quotes.Count);
         foreach (int position in quotes)
         {
             json.Write(job.AsSpan(copied..position));

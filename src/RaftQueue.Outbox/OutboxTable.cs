@@ -11,11 +11,17 @@ namespace RaftQueue.Outbox;
 /// </summary>
 internal sealed class OutboxTable(DbConnection connection, SqlDialect dialect)
 {
-    private const int MaxRows = 500;
+    /// <summary>The longest list of rows in a statement. For a much longer one, a database may scan the table.</summary>
+    public const int MaxStatementRows = 500;
+
+    // Each queue needs its own request, so a read grows with the number of queues, which keeps those requests worth their cost.
+    private const int MinRows = 500;
+    private const int RowsPerQueue = 50;
+    private const int MaxRows = 5000;
     private const int MaxChars = 2 << 20; // at most 6 MiB of UTF-8; the request limit is 8 MiB
     private const string Columns = "id, concat(job_key), queue, job, hold, error";
 
-    private int _rowLimit = MaxRows;
+    private int _rowLimit = MinRows;
 
     public string Database => connection.Database;
 
@@ -52,7 +58,7 @@ internal sealed class OutboxTable(DbConnection connection, SqlDialect dialect)
         return await reader.ReadAsync(cancellationToken).ConfigureAwait(false) ? ToRow(reader, reader.GetString(3)) : null;
     }
 
-    /// <summary>Reads the oldest rows that are not held, as many as fit in one request.</summary>
+    /// <summary>Reads the oldest rows that are not held, at most as many bytes as fit in one request.</summary>
     /// <param name="excludedQueues">Queues to skip because they currently accept no jobs.</param>
     public async Task<IReadOnlyList<OutboxRow>> ReadAsync(
         IReadOnlyCollection<string> excludedQueues,
@@ -65,10 +71,14 @@ internal sealed class OutboxTable(DbConnection connection, SqlDialect dialect)
             return rows;
 
         // MySQL 5.7 cannot generate a key on insert. It must be stored before the row is first sent.
-        await using DbCommand command = connection.CreateCommand(
-            $"update {dialect.Outbox} set job_key = uuid() where id in ({string.Join(',', withoutKey)}) and job_key is null"
-        );
-        await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+        foreach (long[] ids in withoutKey.Chunk(MaxStatementRows))
+        {
+            await using DbCommand command = connection.CreateCommand(
+                $"update {dialect.Outbox} set job_key = uuid() where id in ({string.Join(',', ids)}) and job_key is null"
+            );
+            await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+        }
+
         rows = await ReadOldestAsync(excludedQueues, cancellationToken).ConfigureAwait(false);
         OutboxRow[] withKey = [.. rows.TakeWhile(row => row.JobKey != "")];
         HasMore |= withKey.Length < rows.Count;
@@ -106,17 +116,20 @@ internal sealed class OutboxTable(DbConnection connection, SqlDialect dialect)
         HasMore = chars >= MaxChars || rows.Count == _rowLimit;
         // Adapt the row limit to the size of the jobs, so that reads do not keep fetching large rows that do not fit in a
         // request.
-        _rowLimit = chars >= MaxChars ? rows.Count : Math.Min(MaxRows, _rowLimit * 2);
+        int queues = rows.DistinctBy(row => row.Queue, StringComparer.Ordinal).Count();
+        int wanted = Math.Clamp(RowsPerQueue * queues, MinRows, MaxRows);
+        _rowLimit = chars >= MaxChars ? rows.Count : Math.Min(wanted, _rowLimit * 2);
         return rows;
     }
 
     public async Task DeleteAsync(IReadOnlyCollection<OutboxRow> rows, CancellationToken cancellationToken)
     {
-        if (rows.Count == 0)
-            return;
-        await using DbCommand command = connection.CreateCommand();
-        command.CommandText = $"delete from {dialect.Outbox} where {Matching(rows, command)}";
-        await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+        foreach (OutboxRow[] some in rows.Chunk(MaxStatementRows))
+        {
+            await using DbCommand command = connection.CreateCommand();
+            command.CommandText = $"delete from {dialect.Outbox} where {Matching(some, command)}";
+            await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+        }
     }
 
     /// <summary>

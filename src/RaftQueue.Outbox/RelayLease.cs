@@ -22,6 +22,8 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
     /// <summary>Serializes the use of the connection, because the lease is checked for several queues concurrently.</summary>
     private readonly SemaphoreSlim _gate = new(1);
     private long _renewedAt;
+    private long _checks;
+    private bool _isKept;
     private ExceptionDispatchInfo? _failure;
 
     private string Expiry => $"{dialect.Now} + interval '{duration.Seconds}' second";
@@ -47,29 +49,25 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
     }
 
     /// <summary>
-    /// Returns whether no other relay has acquired the lease since this one did, and renews the lease if that is due. Every call
-    /// queries the database, because the local clock does not advance while the machine is suspended. Thread-safe.
+    /// Returns whether no other relay has acquired the lease since this one did, and renews the lease if that is due. The
+    /// answer comes from a query that begins after the call, because the local clock does not advance while the machine is
+    /// suspended. Concurrent callers share such a query. Thread-safe.
     /// </summary>
     public async Task<bool> TryKeepAsync(CancellationToken cancellationToken)
     {
+        long earlierChecks = Volatile.Read(ref _checks);
         await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             // The concurrent callers of a failed check would otherwise report a closed connection instead of the cause.
             _failure?.Throw();
-            if (Stopwatch.GetElapsedTime(_renewedAt) < RenewalInterval)
+            if (_checks == earlierChecks)
             {
-                await using DbCommand command = Command($"select 1 from {dialect.Lease} where {OurRow}");
-                return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is not null;
+                Interlocked.Increment(ref _checks);
+                _isKept = await CheckAsync(cancellationToken).ConfigureAwait(false);
             }
 
-            long previous = _renewedAt;
-            _renewedAt = Stopwatch.GetTimestamp();
-            await RelayDatabase.LeaveIfReadOnlyAsync(connection, dialect, cancellationToken).ConfigureAwait(false);
-            string renew = $"update {dialect.Lease} set expires_at = {Expiry} where {OurRow}";
-            bool isKept = await TryWriteAsync(renew, cancellationToken).ConfigureAwait(false);
-            duration.Observe(Stopwatch.GetElapsedTime(previous), Environment.TickCount64);
-            return isKept;
+            return _isKept;
         }
         catch (Exception exception)
         {
@@ -92,6 +90,23 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
     /// <summary>Expires the lease if this relay holds it, so that another relay can take over immediately.</summary>
     public Task<bool> ReleaseAsync(CancellationToken cancellationToken) =>
         TryWriteAsync($"update {dialect.Lease} set expires_at = {dialect.Now} where {OurRow}", cancellationToken);
+
+    private async Task<bool> CheckAsync(CancellationToken cancellationToken)
+    {
+        if (Stopwatch.GetElapsedTime(_renewedAt) < RenewalInterval)
+        {
+            await using DbCommand command = Command($"select 1 from {dialect.Lease} where {OurRow}");
+            return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is not null;
+        }
+
+        long previous = _renewedAt;
+        _renewedAt = Stopwatch.GetTimestamp();
+        await RelayDatabase.LeaveIfReadOnlyAsync(connection, dialect, cancellationToken).ConfigureAwait(false);
+        string renew = $"update {dialect.Lease} set expires_at = {Expiry} where {OurRow}";
+        bool isKept = await TryWriteAsync(renew, cancellationToken).ConfigureAwait(false);
+        duration.Observe(Stopwatch.GetElapsedTime(previous), Environment.TickCount64);
+        return isKept;
+    }
 
     private async Task<bool> TryWriteAsync(string text, CancellationToken cancellationToken)
     {

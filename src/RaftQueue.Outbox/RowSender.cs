@@ -12,9 +12,18 @@ namespace RaftQueue.Outbox;
 /// </param>
 internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLease)
 {
+    private const int MaxBatchSize = 500;
     private const string UnknownDefaultGroup =
         " The later rows without a group wait too, because the relay's token needs the read role to see whether the queue has "
         + "a default group.";
+
+    /// <summary>
+    /// How long the sender does without deduplication keys after the cluster has refused them. The role "enqueue" may not read
+    /// the cluster version, so only a request shows that it has risen.
+    /// </summary>
+    private const int PauseAfterRefusalMs = 1000;
+
+    private long _triesKeysAtMs;
 
     /// <summary>
     /// Enqueues the rows of one queue in order. Returns the error that stopped it early, such as a full queue or an unavailable
@@ -31,7 +40,7 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
     {
         var hasDefaultGroup = new Lazy<Task<bool?>>(() => HasDefaultGroupAsync(rows[0], abort));
         var heldGroups = new HashSet<string>(StringComparer.Ordinal);
-        int maxBatchSize = rows.Count;
+        int maxBatchSize = MaxBatchSize;
         try
         {
             // Outcomes are settled strictly in row order, so no row is sent before all earlier rows of its group are finished.
@@ -49,11 +58,13 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
                 }
                 else if (!row.IsFinished)
                 {
+                    // This precedes the lease's check, which a slow database can make outlast the pause.
+                    bool hasKeys = Environment.TickCount64 >= Volatile.Read(ref _triesKeysAtMs);
                     if (stop.IsCancellationRequested || !await holdsLease().ConfigureAwait(false))
                         break;
-                    OutboxRow[] batch = NextBatch(rows.Skip(i), heldGroups, maxBatchSize);
-                    bool isDecided = await TrySendBatchAsync(batch, abort).ConfigureAwait(false);
-                    maxBatchSize = isDecided ? Math.Min(rows.Count, 2 * maxBatchSize) : batch.Length / 2;
+                    OutboxRow[] batch = NextBatch(rows.Skip(i), heldGroups, maxBatchSize, hasKeys);
+                    bool isDecided = await TrySendBatchAsync(batch, hasKeys, abort).ConfigureAwait(false);
+                    maxBatchSize = isDecided ? Math.Min(MaxBatchSize, 2 * maxBatchSize) : batch.Length / 2;
                     continue;
                 }
 
@@ -69,36 +80,46 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
     }
 
     /// <summary>
-    /// Returns the rows for one request, up to the next rejected row. A row whose job sets its own <c>unique</c> option is
-    /// deduplicated by an idempotency key instead. A retry must then be an identical request, so such a row is sent alone.
+    /// Returns the rows for one request, up to the next rejected row. A row that may conflict is sent alone, so that its outcome
+    /// follows those of the earlier rows. So is a row with an idempotency key, whose retry must be an identical request.
     /// </summary>
-    private static OutboxRow[] NextBatch(IEnumerable<OutboxRow> rows, HashSet<string> heldGroups, int maxSize)
+    private static OutboxRow[] NextBatch(IEnumerable<OutboxRow> rows, HashSet<string> heldGroups, int maxSize, bool hasKeys)
     {
-        OutboxRow[] next = [.. rows.Where(row => !heldGroups.Contains(row.GroupKey)).Take(maxSize)];
-        return next[0].HasOwnUnique ? [next[0]] : [.. next.TakeWhile(row => !row.HasOwnUnique && row.RejectionReason is null)];
+        IEnumerable<OutboxRow> next = rows.Where(row => !heldGroups.Contains(row.GroupKey)).Take(maxSize);
+        return IsAlone(next.First()) ? [next.First()] : [.. next.TakeWhile(row => !IsAlone(row) && row.RejectionReason is null)];
+
+        bool IsAlone(OutboxRow row) => row.MayConflict || (row.HasOwnUnique && !hasKeys);
     }
 
     /// <summary>
     /// Returns false if the batch must be split. Part of it may be accepted if it was too large for a request or for the queue's
     /// free capacity, or if the error does not name the invalid row.
     /// </summary>
-    private async Task<bool> TrySendBatchAsync(OutboxRow[] rows, CancellationToken cancellationToken)
+    /// <param name="hasKeys">Whether the rows are sent with deduplication keys.</param>
+    private async Task<bool> TrySendBatchAsync(OutboxRow[] rows, bool hasKeys, CancellationToken cancellationToken)
     {
         try
         {
-            string? key = rows[0].HasOwnUnique ? rows[0].Key : null;
+            string? key = rows[0].HasOwnUnique && !hasKeys ? rows[0].Key : null;
             await client
-                .EnqueueBatchAsync(rows[0].Queue, ToBatch(rows), rows.Length, key, cancellationToken)
+                .EnqueueBatchAsync(rows[0].Queue, ToBatch(rows, hasKeys), rows.Length, key, cancellationToken)
                 .ConfigureAwait(false);
             foreach (OutboxRow row in rows)
                 row.IsEnqueued = true;
             return true;
         }
+        catch (RaftQueueException refusal) when (hasKeys && RefusesKeys(refusal))
+        {
+            Volatile.Write(ref _triesKeysAtMs, Environment.TickCount64 + PauseAfterRefusalMs);
+            return true;
+        }
         catch (RaftQueueException conflict) when (conflict.Code == "unique_conflict")
         {
+            foreach ((OutboxRow row, _) in NamedRows(rows, conflict))
+                row.MayConflict = true;
             if (rows.Length == 1)
                 rows[0].Conflict = conflict.Message;
-            return rows.Length == 1;
+            return rows.Length == 1 || rows.Any(row => row.MayConflict);
         }
         catch (RaftQueueException rejection)
         {
@@ -140,35 +161,42 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
             _ => false,
         };
 
+    /// <summary>A cluster of version 4 may also have nodes of release 1.2.0, which do not know the field.</summary>
+    private static bool RefusesKeys(RaftQueueException exception) =>
+        exception.Code == "upgrade_required" || exception.Errors.Any(error => error.Pointer == "/jobs/0/deduplicationKey");
+
     private static void MarkRejectedRows(OutboxRow[] rows, RaftQueueException rejection)
+    {
+        foreach ((OutboxRow row, string reason) in NamedRows(rows, rejection))
+            row.RejectionReason ??= reason;
+        if (rows.Length == 1)
+            rows[0].RejectionReason ??= rejection.Message;
+    }
+
+    private static IEnumerable<(OutboxRow Row, string Reason)> NamedRows(OutboxRow[] rows, RaftQueueException rejection)
     {
         foreach (RequestError error in rejection.Errors)
         {
             // The pointer locates the invalid field. For example, /jobs/3/delayMs refers to the row at index 3.
             string[] segments = error.Pointer.Split('/', 4);
             if (
-                segments.Length < 3
-                || segments[1] != "jobs"
-                || !int.TryParse(segments[2], NumberStyles.None, CultureInfo.InvariantCulture, out int i)
-                || i >= rows.Length
+                segments is [_, "jobs", string index, ..]
+                && int.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out int i)
+                && i < rows.Length
             )
-                continue;
-            rows[i].RejectionReason ??= segments.Length == 4 ? $"{segments[3]}: {error.Detail}" : error.Detail;
+                yield return (rows[i], segments.Length == 4 ? $"{segments[3]}: {error.Detail}" : error.Detail);
         }
-
-        if (rows.Length == 1)
-            rows[0].RejectionReason ??= rejection.Message;
     }
 
-    private static byte[] ToBatch(OutboxRow[] rows)
+    private static byte[] ToBatch(OutboxRow[] rows, bool hasKeys)
     {
-        using var batch = new MemoryStream(rows.Sum(row => row.Json.Length + 1) + 16);
+        using var batch = new MemoryStream(rows.Sum(row => row.Json.Length + 128));
         batch.Write("""{"jobs":["""u8);
         for (int i = 0; i < rows.Length; i++)
         {
             if (i > 0)
                 batch.WriteByte((byte)',');
-            batch.Write(rows[i].Json);
+            rows[i].WriteJob(batch, hasKeys);
         }
 
         batch.Write("]}"u8);

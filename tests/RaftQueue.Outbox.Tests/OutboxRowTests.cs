@@ -7,6 +7,7 @@ namespace RaftQueue.Outbox.Tests;
 /// </summary>
 public sealed class OutboxRowTests
 {
+    private const string Key = "\"deduplicationKey\":\"outbox:7\"";
     private const string Unique = """
         "unique":{"key":"outbox:7","until":"window","windowMs":604800000}
         """;
@@ -26,7 +27,8 @@ public sealed class OutboxRowTests
     public void AJobGetsTheKeyOfItsRowAndKeepsItsText(string job, string sent)
     {
         var row = new OutboxRow(1, "7", "mail", job);
-        Assert.Equal(sent, Encoding.UTF8.GetString(row.Json));
+        Assert.Equal(sent, Sent(row, hasKeys: false));
+        Assert.Equal(sent.Replace(Unique, Key, StringComparison.Ordinal), Sent(row, hasKeys: true));
         Assert.False(row.HasOwnUnique);
         Assert.Null(row.RejectionReason);
     }
@@ -34,10 +36,11 @@ public sealed class OutboxRowTests
     [Theory]
     [InlineData("""{"payload":1,"unique":{"key":"k"}}""")]
     [InlineData("""{"\u0075nique":{"key":"k"}}""")]
-    public void AJobWithAUniqueKeyIsSentUnchanged(string job)
+    public void AJobKeepsItsOwnUniqueKey(string job)
     {
         var row = new OutboxRow(1, "7", "mail", job);
-        Assert.Equal(job, Encoding.UTF8.GetString(row.Json));
+        Assert.Equal(job, Sent(row, hasKeys: false));
+        Assert.Equal($"{{{Key},{job[1..]}", Sent(row, hasKeys: true));
         Assert.True(row.HasOwnUnique);
     }
 
@@ -47,6 +50,7 @@ public sealed class OutboxRowTests
     [InlineData("[{}]")]
     [InlineData("{")]
     [InlineData("{}{}")]
+    [InlineData("""{"deduplicationKey":"mine"}""")]
     [InlineData("""{"payload":1,}""")]
     [InlineData("""{"\ud800nique":1}""")]
     public void AnInvalidJobIsRejected(string job) => Assert.NotNull(new OutboxRow(1, "7", "mail", job).RejectionReason);
@@ -71,4 +75,11 @@ public sealed class OutboxRowTests
     [InlineData("..")]
     public void AQueueNameThatIsInvalidInAUrlIsRejected(string queue) =>
         Assert.NotNull(new OutboxRow(1, "7", queue, "{}").RejectionReason);
+
+    private static string Sent(OutboxRow row, bool hasKeys)
+    {
+        using var json = new MemoryStream();
+        row.WriteJob(json, hasKeys);
+        return Encoding.UTF8.GetString(json.ToArray());
+    }
 }

@@ -77,20 +77,20 @@ public abstract partial class OutboxTests
         int Logged(string text) => relay.Log.AsSpan(start).Count(text);
     }
 
-    // Such rows are sent one at a time, and each queue checks the lease on the shared connection before every request.
+    // Each queue checks the lease on the shared connection before every request.
     [Fact]
     public void TheRelayOutlastsConnectionsThatEndWhileSeveralQueuesAreSent()
     {
         const int Rounds = 8;
-        const int Rows = 60;
+        const int Rows = 15;
         string[] queues = ["a", "b", "c", "d"];
         ChildProcess relay = StartActiveRelay();
         for (int round = 0; round < Rounds; round++)
         {
             IEnumerable<string> values =
-                from i in Enumerable.Range(round * Rows, Rows)
+                from job in Enumerable.Range(round * Rows, Rows).SelectMany(SlowRows)
                 from queue in queues
-                select $$$"""('{{{queue}}}', '{"payload":{{{i}}},"unique":{"key":"{{{i}}}"}}')""";
+                select $"('{queue}', '{job.Replace('\'', '"')}')";
             InsertValues(string.Join(',', values));
             WaitForJobs((round * Rows) + 1);
             Database.EndSessions();
@@ -132,8 +132,7 @@ public abstract partial class OutboxTests
     public void ASuspendedRelayIsReplacedAndNeitherDuplicatesNorReordersWhenItResumes()
     {
         ChildProcess relay = StartActiveRelay();
-        // Jobs with their own unique key are sent one at a time, so the relay is usually suspended with unsent rows.
-        Insert("slow", Enumerable.Range(1, 100).Select(i => $"{{'payload':{i},'unique':{{'key':'{i}'}}}}"));
+        Insert("slow", Enumerable.Range(1, 100).SelectMany(SlowRows));
         Thread.Sleep(250);
         relay.Signal("STOP");
         Insert("slow", "{'payload':101}");
@@ -144,6 +143,32 @@ public abstract partial class OutboxTests
         Eventually(() => Assert.Matches("on standby.*$", relay.Log));
         AssertPayloads("slow", Enumerable.Range(1, 101));
     }
+
+    [Fact]
+    public void TheRowsOfManyQueuesStayInOrderAndARejectedOneHoldsOnlyItsGroup()
+    {
+        const int Queues = 100;
+        const int Rows = 12_000;
+        // Every second row belongs to one group of the first queue, so that one read holds more rows than fit in a statement.
+        InsertValues(
+            string.Join(
+                ',',
+                Enumerable
+                    .Range(0, Rows)
+                    .Select(i =>
+                        $$"""('q{{(i % 2 == 0 ? 0 : i / 2 % Queues + 1)}}', '{"payload":{{i}},"group":"g","priority":{{(i == 4_000 ? 99 : 0)}}}')"""
+                    )
+            )
+        );
+        AssertDrainFails("priority");
+        Assert.Equal(((Rows - 4_000) / 2, 2_000), (RowsLeft, (int)Cluster.Call("/v1/queues/q0")["enqueuedTotal"]!));
+        AssertPayloads("q1", Enumerable.Range(0, Rows / 2 / Queues).Select(i => (2 * Queues * i) + 1));
+        Assert.Equal(1, Count("raftqueue_outbox where error is not null"));
+    }
+
+    /// <summary>Returns a job and its rival, whose conflict ends the batch, so that the relay usually has unsent rows.</summary>
+    private static string[] SlowRows(int i) =>
+        [$"{{'payload':{i},'unique':{{'key':'{i}'}}}}", $"{{'payload':-1,'unique':{{'key':'{i}','onConflict':'reject'}}}}"];
 
     private ChildProcess StartActiveRelay()
     {

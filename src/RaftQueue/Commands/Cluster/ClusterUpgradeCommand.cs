@@ -21,6 +21,7 @@ internal static class ClusterUpgradeCommand
         "A retried dead job returns to its place in its ordered group. To run it last, enqueue it again.",
         "SQS sends to a missing queue fail with QueueDoesNotExist. Create the queue first, with CreateQueue.",
         "A running Hangfire job that is deleted stays deleted, and its continuations do not run. To run it, requeue it.",
+        "An outbox row obeys the uniqueBy of its queue. To enqueue it regardless, give the row its own unique key.",
     ];
 
     private static readonly Option<bool> DryRun = new("--dry-run") { Description = "Only list what the upgrade changes." };

@@ -10,6 +10,9 @@ namespace RaftQueue.Checkers;
 /// <param name="Progressed">Whether the write resets the job's failures.</param>
 public sealed record RequestedResume(string? State, long? Sequence = null, bool Progressed = false)
 {
+    /// <summary>The <see cref="Base"/> of a patch that extends the leased state.</summary>
+    public static readonly RequestedResume Leased = new(State: null);
+
     /// <summary>For a patch, the write that it extends. <see cref="State"/> is then what the patch is meant to produce.</summary>
     public RequestedResume? Base { get; init; }
 
@@ -27,7 +30,7 @@ public sealed record RequestedResume(string? State, long? Sequence = null, bool 
             { Patch: { } patch } => OfStep(item.Token.Fence, patch.Sequence) with
             {
                 Progressed = patch.Progressed,
-                Base = OfStep(item.Token.Fence, patch.BaseSequence),
+                Base = patch.BaseSequence is { } step ? OfStep(item.Token.Fence, step) : Leased,
             },
             _ => null,
         };

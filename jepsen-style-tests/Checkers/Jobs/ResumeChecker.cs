@@ -51,7 +51,7 @@ public static class ResumeChecker
         {
             if (WriteOf(record, job, call) is not { } write)
                 continue;
-            if (write.Base is { } wanted && !stored.IsFrom(wanted))
+            if (write.Base is { } wanted && !(wanted == RequestedResume.Leased ? stored.Precedes(call) : stored.IsFrom(wanted)))
                 continue;
             if (write.Sequence is { } sequence)
             {
@@ -102,5 +102,9 @@ public static class ResumeChecker
         /// <summary>A change that precedes an accepted patch also precedes the job's copy, so it has cleared the state.</summary>
         public bool IsFrom(RequestedResume write) =>
             !MayBeCleared && (State, Call?.Resume?.Sequence) == (write.State, write.Sequence);
+
+        /// <summary>Returns whether the state is still the one that the call's lease received.</summary>
+        public bool Precedes(Operation call) =>
+            !MayBeCleared && State is not null && (Call!.Job?.Key(), Call.Fence) != (call.Job?.Key(), call.Fence);
     }
 }

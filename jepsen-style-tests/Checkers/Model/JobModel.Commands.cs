@@ -308,7 +308,7 @@ public sealed partial class JobModel
         job.EndedBy = null;
         job.Worker = worker;
         job.Progress = null;
-        (job.ResumeSequence, job.Writes) = (0, new());
+        (job.ResumeSequence, job.Writes) = (0, new(Gates.PatchesAcrossLeases ? job.ResumeState : null));
         job.StartedAt = Now;
         job.LeaseEnd = Math.Min(
             Now + (leaseMs ?? job.Queue.Settings.Default("leaseMs") ?? Settings.DefaultLeaseMs),

@@ -133,7 +133,7 @@ public sealed partial class JobModel
             return Forbidden();
         var rows = new List<string>();
         List<Deferral> deferred = [];
-        foreach (ModelItem sent in items.Select(WithoutCancelledWait))
+        foreach (ModelItem sent in items.Select(each => WithWholeState(WithoutCancelledWait(each), verb)))
         {
             ModelItem item = sent.ThenOnlyIfDead && !IsFatal(sent) ? sent with { FollowUps = [] } : sent;
             if (RejectionOf(item, verb, deferred) is { } rejection)
@@ -177,6 +177,8 @@ public sealed partial class JobModel
     /// <param name="deferred">The members of ordered batches whose items this command has deferred.</param>
     private (ResultCode Code, int Position)? RejectionOf(ModelItem item, string verb, List<Deferral> deferred)
     {
+        if (item.Patch is not null)
+            return (ResultCode.WrongState, LeaseVerbRow.Patch);
         bool hasLinks = item.FollowUps.Count + item.DependsOn.Count > 0;
         if ((!hasLinks && deferred.Count == 0) || !IsTokenValid(item.Token, verb, out ModelJob? job, out _))
             return null;

@@ -90,6 +90,7 @@ internal static class ClientCommands
                     Error = Utf8(item.Text),
                     DelayMs = item.DelayMs,
                     Dead = item.Dead,
+                    Patch = ModelPatch.Encode(item.Patch),
                     Resume = resume,
                     FollowUps = ModelFollowUp.Encode(item.FollowUps),
                 }.Write(writer);
@@ -110,6 +111,7 @@ internal static class ClientCommands
                 {
                     Lease = lease,
                     DelayMs = item.DelayMs,
+                    Patch = ModelPatch.Encode(item.Patch),
                     Resume = resume,
                     FollowUps = ModelFollowUp.Encode(item.FollowUps),
                     DependsOn = PlainJob.EncodeDependencies(item.DependsOn, item.RunsAfterFailure),

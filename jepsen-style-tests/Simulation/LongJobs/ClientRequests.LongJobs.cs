@@ -38,10 +38,9 @@ internal sealed partial class ClientRequests
             {
                 Resume = new ModelResume(ResumeState(position), OneIn(4) ? null : _random.NextBelow(5), OneIn(2)),
             };
-        // Like an endpoint, a client sends a patch only once the shard has its version.
-        bool hasPatches = _node.Node!.ClusterVersionOf(grant.Job.Shard) >= VersionGates.ResumePatchVersion;
-        if (kind == OperationKind.Extend && item.Resume is not null && hasPatches && grant.Job.Sequence % 3 > 0)
-            return shared.LongJobs.Steps.Next(grant, item, new SplitMix64((ulong)((8L * _step.Number) + position)));
+        var random = new SplitMix64((ulong)((8L * _step.Number) + position));
+        if (item.Resume is not null && StepWrites.MayPatch(kind, grant, _node.Node!))
+            item = shared.LongJobs.Steps.Next(grant, item, random, new VersionGates(cluster.PreviousRelease));
         if (kind == OperationKind.Release && (_step.Kind == StepKind.Wait || OneIn(4)))
             return WithWait(item, grant, position);
         return kind != OperationKind.Extend && OneIn(6) ? item with { FollowUps = FanOut(grant, position) } : item;

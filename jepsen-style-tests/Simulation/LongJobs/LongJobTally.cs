@@ -17,7 +17,9 @@ internal static class LongJobTally
         if (call is { Resume: not null, IsOnLease: true })
             yield return $"resume states {call.Status}";
         if (call is { Resume.Base: not null })
-            yield return $"resume patches {call.Status}";
+            yield return $"resume patches {(call.Kind == OperationKind.Extend ? "" : "in outcomes ")}{call.Status}";
+        if (call.Resume?.Base == RequestedResume.Leased)
+            yield return $"patches of the leased state {call.Status}";
         if (call is { Resume: not null, Kind: OperationKind.Retry })
             yield return "retries that replace the resume state";
         if (call.DependsOn.Count > 0)

@@ -61,7 +61,7 @@ internal static class CallText
         Add(call.Error is not null, $"error {call.Error}");
         Add(call.Resume is { Progressed: true }, $"progressed to");
         Add(call.Resume is not null, $"resume state {Truncate(call.Resume?.State ?? "null", MaxPayloadLength)}");
-        Add(call.Resume?.Base is not null, $"as a patch of sequence {call.Resume?.Base?.Sequence}");
+        Add(call.Resume?.Base is not null, $"as a patch of sequence {call.Resume?.Base?.Sequence ?? 0}");
         Add(call.Resume?.Sequence is not null, $"in sequence {call.Resume?.Sequence}");
         Add(call.FollowUps.Count > 0, $"then {string.Join(", ", call.FollowUps.Select(FollowUp))}");
         Add(call.DependsOn.Count > 0, $"{Awaited(call.DependsOn, call.RunsAfterFailure)}");

@@ -178,6 +178,7 @@ internal sealed record FinishingLease(
                 Error = Utf8(item.Text),
                 Dead = item.Dead,
                 Resume = ModelResume.Encode(item.Resume),
+                Patch = ModelPatch.Encode(item.Patch),
                 FollowUps = ModelFollowUp.Encode(item.FollowUps),
                 HasPayload = item.PayloadKind is not null,
                 Job = new()

@@ -12,6 +12,9 @@ public readonly record struct LeaseOutcome(CommandOutcome Leased, IReadOnlyList<
 {
     public bool IsGrant => Leased is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok };
 
+    /// <summary>For a grant, the gates of its shard.</summary>
+    public VersionGates Gates { get; init; }
+
     /// <summary>Whether the request had an idempotency key, so that a retry can receive the same jobs.</summary>
     internal bool HasKey { get; init; }
 

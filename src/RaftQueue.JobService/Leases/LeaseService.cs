@@ -27,7 +27,7 @@ public sealed class LeaseService(Node node, AccessService access)
         {
             CommandOutcome only = await PollAsync(caller, segments, WaitMsOf(caller, request), aborted).ConfigureAwait(false);
             only = await RepeatIfDiscardedAsync(only, segments, aborted).ConfigureAwait(false);
-            return new LeaseOutcome(caller.ThrowIfDenied(only), []) { HasKey = request.Key is not null };
+            return OutcomeOf(request, caller.ThrowIfDenied(only), []);
         }
 
         List<(ShardId, ReadOnlyMemory<byte>)>[] commands = [.. request.Finish.Select(batch => batch.TakeCommands(caller))];
@@ -52,7 +52,7 @@ public sealed class LeaseService(Node node, AccessService access)
         }
 
         leased = await RepeatIfDiscardedAsync(leased, segments, aborted).ConfigureAwait(false);
-        var outcome = new LeaseOutcome(leased, finished) { HasKey = request.Key is not null };
+        LeaseOutcome outcome = OutcomeOf(request, leased, finished);
         RevokeIfAbandoned(caller, outcome, aborted);
         return outcome;
     }
@@ -184,6 +184,12 @@ public sealed class LeaseService(Node node, AccessService access)
         // If the first grant may still be leased, a failure of the repetition must not be reported as definite.
         bool hasSucceeded = second is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok or ResultCode.Empty };
         return hasSucceeded || first.Kind == OutcomeKind.NotApplied ? second : first;
+    }
+
+    private LeaseOutcome OutcomeOf(LeaseParameters request, CommandOutcome leased, LeaseVerbResults[] finished)
+    {
+        var outcome = new LeaseOutcome(leased, finished) { HasKey = request.Key is not null };
+        return outcome.IsGrant ? outcome with { Gates = new(node.ClusterVersionOf(leased.Shard)) } : outcome;
     }
 
     /// <summary>Ends the wait when the caller's token expires, because the state machine checks only for revocations.</summary>

@@ -35,7 +35,7 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
     /// <summary>Whether an item needs <see cref="VersionGates.MessagesVersion"/>.</summary>
     public bool UsesMessages { get; private set; }
 
-    /// <summary>A field of an extend or ack that an older cluster lacks, and the version that it needs.</summary>
+    /// <summary>The field that needs the highest cluster version, and that version.</summary>
     public (string Name, byte Version)? GatedField { get; private set; }
 
     /// <summary>Adds a token. A malformed token was never issued, so it is reported as a lost lease.</summary>
@@ -44,11 +44,13 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
         ShardId? shard = null;
         UsesMessages |= update.AwaitMessage is not null || update.FirstUnread is not null;
         if (update.ProgressSequence is not null)
-            GatedField = ("progressSequence", VersionGates.ProgressSequenceVersion);
+            Require("progressSequence", VersionGates.ProgressSequenceVersion);
         if (!update.Patch.IsEmpty)
-            GatedField = ("resumePatch", VersionGates.ResumePatchVersion);
+            Require("resumePatch", VersionGates.ResumePatchVersion);
+        if (!update.Patch.IsEmpty && (verb != LeaseVerb.Extend || update.Patch.BaseSequence is null))
+            Require("resumePatch in a nack, in a release or without resumeBase", VersionGates.SafeDefaultsVersion);
         if (update.UnlessCancelled)
-            GatedField = ("unlessCancelled", VersionGates.SafeDefaultsVersion);
+            Require("unlessCancelled", VersionGates.SafeDefaultsVersion);
         int firstDependency = FollowUps?.Dependencies.Count ?? 0;
         if (!update.FollowUps.IsEmpty || !update.DependsOn.IsEmpty)
             (FollowUps ??= new FollowUpTargets()).Add(update.FollowUps, update.DependsOn);
@@ -86,6 +88,12 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
         foreach ((ushort shard, ShardTokens tokens) in _byShard)
             commands.Add((new ShardId(shard), caller.TakeFrom(tokens.Finish())));
         return commands;
+    }
+
+    private void Require(string field, byte version)
+    {
+        if (version > (GatedField?.Version ?? 0))
+            GatedField = (field, version);
     }
 
     private ShardTokens TokensOf(ShardId shard)

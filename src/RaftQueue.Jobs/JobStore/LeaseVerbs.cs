@@ -136,6 +136,14 @@ internal sealed class LeaseVerbs(
 
     private void Nack(scoped in NackItem item, in MessagePackWriter writer)
     {
+        if (!item.Patch.IsEmpty)
+        {
+            using var patched = new PooledBuffer();
+            if (TryResolve(item.Lease, LeaseEnd.Nack, item.Patch, patched, writer, out ResumeWrite write))
+                Nack(item with { Patch = default, Resume = write }, writer);
+            return;
+        }
+
         LeaseEnd end = item.AllowsAck ? LeaseEnd.NackAllowingAck : LeaseEnd.Nack;
         ReadOnlySpan<byte> next = !item.ThenOnlyIfDead || IsFatal(item) ? item.FollowUps : default;
         _willRetry = !next.IsEmpty && !IsFatal(item);
@@ -156,6 +164,29 @@ internal sealed class LeaseVerbs(
         }
 
         followUps.Enqueue(next, item.Lease, writer);
+    }
+
+    /// <summary>
+    /// Turns the patch of a nack or release into a whole write, which is empty if the token is no longer valid. If the patch does
+    /// not apply, this rejects the item and returns false, because the worker needs its lease to send the whole state.
+    /// </summary>
+    private bool TryResolve(
+        LeaseReference lease,
+        LeaseEnd end,
+        scoped in ResumePatch patch,
+        PooledBuffer patched,
+        scoped in MessagePackWriter writer,
+        out ResumeWrite write
+    )
+    {
+        write = default;
+        if (!_state.Gates.PatchesAcrossLeases || !IsValidCall(lease, end, out JobRecord job, out _, out _))
+            return true;
+        _jobs.Run.Load(job.Run);
+        write = _resumeStates.Resolve(patch, patched);
+        if (write.IsEmpty)
+            Reject(ResultCode.WrongState, LeaseVerbRow.Patch, writer);
+        return !write.IsEmpty;
     }
 
     /// <summary>Returns whether the nack will make its job dead.</summary>
@@ -218,7 +249,15 @@ internal sealed class LeaseVerbs(
         // which the handler would take for finished after a retry.
         if (!item.DependsOn.IsEmpty && TryLoadActive(item.Lease, out JobRecord held, out _) && held.Has(JobFlags.CancelRequested))
         {
-            ReleaseLease(item with { FollowUps = default, DependsOn = default, Resume = default }, end, writer);
+            ReleaseLease(item with { FollowUps = default, DependsOn = default, Resume = default, Patch = default }, end, writer);
+            return;
+        }
+
+        if (!item.Patch.IsEmpty)
+        {
+            using var patched = new PooledBuffer();
+            if (TryResolve(item.Lease, end, item.Patch, patched, writer, out ResumeWrite write))
+                ReleaseLease(item with { Patch = default, Resume = write }, end, writer);
             return;
         }
 

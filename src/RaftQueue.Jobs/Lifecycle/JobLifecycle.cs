@@ -61,6 +61,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
 
         _jobs.Run.Load(job.Run);
         _jobs.Run.Begin(job.Attempt, worker, _entry.Now, leaseKey);
+        _jobs.Run.IsResumeStateAsLeased = _state.Gates.PatchesAcrossLeases && !_jobs.Run.ResumeState.IsNone;
         _jobs.Run.ExpiresAt = expiresAt;
         _jobs.SaveRun(ref job);
         _jobs.PushBack(ref queue.Record.Leased, slot, ref job);

@@ -2,7 +2,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>A change to the resume state in an extend: <c>[ operations, baseSequence, sequence ; progressed ]</c>.</summary>
+/// <summary>
+/// A change to the resume state in an extend, nack or release: <c>[ operations, baseSequence|nil, sequence ; progressed ]</c>.
+/// </summary>
 public ref struct ResumePatch
 {
     private const int RequiredFields = 3;
@@ -10,10 +12,10 @@ public ref struct ResumePatch
     /// <summary>A <see cref="JsonPatch"/> of at most <see cref="JobLimits.MaxResumeStateBytes"/> bytes, or empty.</summary>
     public ReadOnlySpan<byte> Operations;
 
-    /// <summary>The sequence of the only write to whose state the operations apply.</summary>
-    public long BaseSequence;
+    /// <summary>The sequence of the only write to whose state the operations apply, or null for the leased state.</summary>
+    public long? BaseSequence;
 
-    /// <summary>The position of this write among the writes of its lease. It is above <see cref="BaseSequence"/>.</summary>
+    /// <summary>The position of this write among the writes of its lease. It is above 0 and <see cref="BaseSequence"/>.</summary>
     public long Sequence;
 
     /// <inheritdoc cref="ResumeWrite.Progressed"/>
@@ -25,7 +27,7 @@ public ref struct ResumePatch
     {
         RecordWriter record = writer.WriteRecordHeader(RequiredFields);
         writer.WriteBinary(Operations);
-        writer.WriteInt64(BaseSequence);
+        writer.WriteInt64OrNil(BaseSequence);
         writer.WriteInt64(Sequence);
         if (record.BeginOptional(Progressed))
             writer.WriteBool(true);
@@ -36,10 +38,10 @@ public ref struct ResumePatch
         patch = default;
         return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && reader.TryReadBinaryOrNil(JobLimits.MaxResumeStateBytes, out patch.Operations)
-            && reader.TryReadInt64(out patch.BaseSequence)
+            && reader.TryReadInt64OrNil(out patch.BaseSequence)
             && reader.TryReadInt64(out patch.Sequence)
-            && patch is { IsEmpty: false, BaseSequence: >= 0 }
-            && patch.Sequence > patch.BaseSequence
+            && patch is { IsEmpty: false, BaseSequence: null or >= 0 }
+            && patch.Sequence > (patch.BaseSequence ?? 0)
             && reader.TryReadOptionalFlag(ref rest, out patch.Progressed)
             && reader.TryEndRecord(rest);
     }

@@ -35,28 +35,37 @@ internal sealed class ResumeStates(ShardState state) : JobStorePart(state)
     /// </summary>
     public void Apply(ref JobRecord job, scoped in ResumePatch patch)
     {
-        if (!_jobs.Run.IsResumeStatePatchable || patch.BaseSequence != _jobs.Run.ResumeSequence)
-            return;
+        using var patched = new PooledBuffer();
+        Apply(ref job, Resolve(patch, patched));
+    }
+
+    /// <summary>Returns the whole write that a patch amounts to, or an empty one if the patch does not apply.</summary>
+    /// <param name="patched">Receives the state of that write.</param>
+    public ResumeWrite Resolve(scoped in ResumePatch patch, PooledBuffer patched)
+    {
+        bool hasBase = patch.BaseSequence is { } sequence
+            ? _jobs.Run.IsResumeStatePatchable && sequence == _jobs.Run.ResumeSequence
+            : _jobs.Run.IsResumeStateAsLeased;
+        if (!hasBase)
+            return default;
         int length = _jobs.Run.ResumeState.Length;
         _entry.Work.AddParsed(length + patch.Operations.Length);
         using var stored = new PooledBuffer(length);
         _jobs.Blobs.Read(_jobs.Run.ResumeState, stored.GetSpan(length));
         stored.Advance(length);
         _entry.Work.AddJsonValues(stored.WrittenSpan.Count((byte)','));
-        using var patched = new PooledBuffer(length + patch.Operations.Length);
+        patched.Reserve(length + patch.Operations.Length);
         if (
-            JsonPatch.TryApply(patch.Operations, stored.WrittenMemory, patched)
-            && patched.Length <= JobLimits.MaxResumeStateBytes
+            !JsonPatch.TryApply(patch.Operations, stored.WrittenMemory, patched)
+            || patched.Length > JobLimits.MaxResumeStateBytes
         )
-            Apply(
-                ref job,
-                new ResumeWrite
-                {
-                    State = patched.WrittenSpan,
-                    Sequence = patch.Sequence,
-                    Progressed = patch.Progressed,
-                }
-            );
+            return default;
+        return new ResumeWrite
+        {
+            State = patched.WrittenSpan,
+            Sequence = patch.Sequence,
+            Progressed = patch.Progressed,
+        };
     }
 
     /// <summary>
@@ -91,7 +100,7 @@ internal sealed class ResumeStates(ShardState state) : JobStorePart(state)
 
     private void Set(ReadOnlySpan<byte> text)
     {
-        _jobs.Run.IsResumeStatePatchable = false;
+        _jobs.Run.IsResumeStatePatchable = _jobs.Run.IsResumeStateAsLeased = false;
         _jobs.FreeBlob(_jobs.Run.ResumeState);
         _jobs.Run.ResumeState = text.IsEmpty ? default : _jobs.Blobs.Write(text);
     }

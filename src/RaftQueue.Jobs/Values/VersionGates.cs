@@ -97,6 +97,9 @@ public readonly record struct VersionGates(byte ClusterVersion)
     /// <summary>Whether a change of the payload clears a resume state only on request, and ignores whitespace.</summary>
     public bool ProtectsResumeStates => ClusterVersion >= SafeDefaultsVersion;
 
+    /// <summary>Whether a nack or release can have a patch, and a patch can extend the leased state.</summary>
+    public bool PatchesAcrossLeases => ClusterVersion >= SafeDefaultsVersion;
+
     /// <summary>Whether a job that succeeds with unread messages is retained like a dead job.</summary>
     public bool KeepsUnreadMessages => ClusterVersion >= SafeDefaultsVersion;
 

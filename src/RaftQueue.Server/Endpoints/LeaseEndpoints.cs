@@ -118,7 +118,7 @@ internal static class LeaseEndpoints
         if (response.Outcome.IsGrant)
         {
             MessagePackReader grants = response.Outcome.OpenGrants();
-            if (!JobReplies.TryWriteGrants(reply, leased.Shard, ref grants))
+            if (!JobReplies.TryWriteGrants(reply, leased.Shard, response.Outcome.Gates, ref grants))
                 return false;
         }
         else

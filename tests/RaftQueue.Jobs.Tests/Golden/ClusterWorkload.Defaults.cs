@@ -22,6 +22,7 @@ internal sealed partial class ClusterWorkload
         DeriveKeysByType();
         CopySchedules();
         ShareStoredResults();
+        PatchAcrossLeases();
         RequireQueues();
         SelectByFailure();
         BoundSchedules();

@@ -98,6 +98,23 @@ internal sealed partial class ClusterWorkload
         cluster.Run(queue, CommandType.Extend, ItemBodies.Of(CommandType.Extend, writes));
     }
 
+    /// <summary>Leaves a leased job whose state a nack and a release have patched, each after a rejection.</summary>
+    private void PatchAcrossLeases()
+    {
+        string queue = QueueOf(0, "conversing");
+        cluster.Enqueue(queue, new PlainJob());
+        var first = new ModelItem(cluster.Lease(queue, 1)[0]) { Resume = new("[]") };
+        cluster.Run(queue, CommandType.Release, ItemBodies.Of(CommandType.Release, [first]));
+        foreach (CommandType type in (CommandType[])[CommandType.Nack, CommandType.Release])
+        {
+            var patch = new ModelPatch("""[{"op":"add","path":"/-","value":1}]""", null, 2, Progressed: true);
+            var item = new ModelItem(cluster.Lease(queue, 1)[0]) { DelayMs = 0, Patch = patch };
+            cluster.Run(queue, type, ItemBodies.Of(type, [item with { Patch = patch with { BaseSequence = 1 } }, item, item]));
+        }
+
+        cluster.Lease(queue, 1, leaseMs: 10 * HourMs);
+    }
+
     /// <summary>Retries a dead job with the largest state, and again with a small one after it has succeeded.</summary>
     private void RetryWithStates()
     {

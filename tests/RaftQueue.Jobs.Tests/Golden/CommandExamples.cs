@@ -84,6 +84,8 @@ internal static class CommandExamples
         [
             (CommandType.Enqueue, [Bodies.Enqueue("q", true, [new PlainJob()], requiresQueue: true)]),
             (CommandType.Ack, [ItemBodies.Of(CommandType.Ack, [new(Tokens[0]) { UnlessCancelled = true }])]),
+            (CommandType.Nack, [ItemBodies.Of(CommandType.Nack, [new(Tokens[0]) { Patch = new("[]", 2, 3) }])]),
+            (CommandType.Release, [ItemBodies.Of(CommandType.Release, [new(Tokens[0]) { Patch = new("[]", null, 1) }])]),
             (CommandType.Bulk, [Bodies.Bulk(BulkAction.Cancel, new() { HoldsGroup = true })]),
             (CommandType.Bulk, [Bodies.Bulk(BulkAction.Delete, new() { HasUnreadMessages = true })]),
             (

@@ -15,6 +15,8 @@ public sealed partial class ModelRun
     /// <summary>The verbs from this one until <see cref="FirstDefaultsVerb"/> select long jobs and messages.</summary>
     public const int FirstLongJobVerb = 31;
 
+    private const string AddsMember = """[{"op":"add","path":"/last","value":1}]""";
+
     private static readonly string LargeState = $"\"{new string('s', JobLimits.MaxInlineBytes)}\"";
 
     private ModelResume? AnyResume(Choices choices) => choices.OneIn(2) ? Resume(choices) : null;
@@ -67,6 +69,8 @@ public sealed partial class ModelRun
         if (choices.OneIn(8))
             PutDeadLetterQueue(choices.Of("a", "b"), choices);
         var item = new ModelItem(WorkerToken(choices));
+        if (_model.Gates.PatchesAcrossLeases && choices.OneIn(2))
+            item = item with { Token = PatchLeasedState(item, choices) };
         for (int i = choices.Below(3); i > 0; i--)
             Call(CommandType.Extend, [item with { LeaseMs = 2_000, Resume = Resume(choices) }]);
         if (_model.Gates.OrdersProgress)
@@ -81,10 +85,10 @@ public sealed partial class ModelRun
             case 2 or 3 or 4:
                 if (choices.OneIn(3))
                     item = item with { FollowUps = FollowUps(choices), ThenOnlyIfDead = true };
-                Call(CommandType.Nack, [item with { Resume = AnyResume(choices), Dead = choices.OneIn(2), DelayMs = 0 }]);
+                Call(CommandType.Nack, [WithAnyWrite(item, choices) with { Dead = choices.OneIn(2), DelayMs = 0 }]);
                 break;
             case 5:
-                Call(CommandType.Release, [item with { Resume = AnyResume(choices), FollowUps = FollowUps(choices) }]);
+                Call(CommandType.Release, [WithAnyWrite(item, choices) with { FollowUps = FollowUps(choices) }]);
                 break;
             case 6:
                 Add(CommandType.Reschedule, Bodies.Reschedule([item.Token]), () => _model.Reschedule([item]));
@@ -92,6 +96,31 @@ public sealed partial class ModelRun
         }
 
         SteerAfter(item.Token, choices);
+    }
+
+    /// <summary>Gives a nack or release a whole state, a patch or neither.</summary>
+    private ModelItem WithAnyWrite(ModelItem item, Choices choices) =>
+        WithPatchSometimes(item with { Resume = AnyResume(choices) }, choices);
+
+    /// <summary>The patch usually extends what the lease has stored.</summary>
+    private ModelItem WithPatchSometimes(ModelItem item, Choices choices)
+    {
+        if (!_model.Gates.PatchesAcrossLeases || !choices.OneIn(3))
+            return item;
+        Flush();
+        long stored = choices.OneIn(4) ? choices.Below(3) : _model.Find(item.Token.Job.Sequence)?.ResumeSequence ?? 0;
+        var patch = new ModelPatch(choices.Of("[]", AddsMember), stored == 0 ? null : stored, stored + 1, choices.OneIn(2));
+        return item with { Resume = null, Patch = patch };
+    }
+
+    /// <summary>Leaves a state for the job's next lease, and returns a lease that may have patched its own.</summary>
+    private LeaseToken PatchLeasedState(ModelItem item, Choices choices)
+    {
+        Call(CommandType.Release, [item with { Resume = new(StepStates.After(item.Token.Fence, 1)) }]);
+        item = new ModelItem(WorkerToken(choices)) { LeaseMs = 2_000 };
+        for (int i = choices.Below(3); i > 0; i--)
+            Call(CommandType.Extend, [item with { Patch = StepStates.FirstPatchOf(item.Token.Fence, i, choices.OneIn(2)) }]);
+        return item.Token;
     }
 
     private void ReportInAnyOrder(ModelItem extend, Choices choices)
@@ -152,6 +181,7 @@ public sealed partial class ModelRun
             DependsOn = dependsOn,
             RunsAfterFailure = choices.OneIn(2),
         };
+        item = WithPatchSometimes(item, choices);
         bool isQuotaFull = _hasQuotas && choices.OneIn(4);
         if (isQuotaFull)
             PutQuota(new Quota("*", MaxQueues: null, MaxBytes: 0));

@@ -19,7 +19,7 @@ public sealed partial class ModelRun
             SendMessage(item.Token.Job, choices);
         (string name, int index) = AnyPosition(choices);
         string field = choices.Of("index", "skipped");
-        var read = new ModelResume($$$"""{"receives":{"r":{"message":"{{{name}}}","{{{field}}}":{{{index}}} }} }""");
+        var read = new ModelResume($$$"""{"receives":{"r":{"message":"{{{name}}}","{{{field}}}":{{{index}}}""" + "}}}");
         if (choices.OneIn(2))
             Call(CommandType.Extend, [item with { LeaseMs = 2_000, Resume = read }]);
         switch (choices.Below(6))

@@ -112,6 +112,7 @@ public static class ItemBodies
             FollowUps = ModelFollowUp.Encode(item.FollowUps),
             Logs = ModelLog.Encode(item.Logs),
             AllowsAck = item.AllowsAck,
+            Patch = ModelPatch.Encode(item.Patch),
             Resume = ModelResume.Encode(item.Resume),
         };
 
@@ -123,6 +124,7 @@ public static class ItemBodies
             Reason = Utf8(item.Text),
             Started = item.Started,
             AwaitMessage = item.AwaitMessage?.Encoded(),
+            Patch = ModelPatch.Encode(item.Patch),
             Resume = ModelResume.Encode(item.Resume),
             FollowUps = ModelFollowUp.Encode(item.FollowUps),
             DependsOn = PlainJob.EncodeDependencies(item.DependsOn, item.RunsAfterFailure),

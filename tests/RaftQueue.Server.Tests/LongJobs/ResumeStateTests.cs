@@ -42,7 +42,26 @@ public sealed class ResumeStateTests
         });
 
     [Theory]
-    [InlineData("'resumePatch':[],'resumeSequence':2", "/resumeBase")]
+    [InlineData("nack")]
+    [InlineData("release")]
+    public Task AnOutcomeCanPatchTheLeasedState(string verb) => LongJobNode.RunAsync(1, node =>
+        {
+            const string Members = "'resumePatch':[{'op':'add','path':'/b','value':2}],'resumeSequence':2";
+            string id = node.Enqueue("$a");
+            JsonNode? job = node.Lease("$a");
+            Assert.Null(job!["lease"]!["acceptsPatches"]);
+            node.Accepted("release", job, "'resumeState':{'a':1}");
+            job = node.Lease("$a");
+            Assert.True((bool?)job!["lease"]!["acceptsPatches"]);
+            node.Node.Restart();
+            JsonNode result = node.Call(verb, job, Members + ",'resumeBase':1");
+            Assert.Equal("invalid wrong_state /resumePatch", $"{result["status"]} {result["code"]} {result["pointer"]}");
+            node.Accepted(verb, job, Members);
+            Assert.Equal("""{"a":1,"b":2}""", node.Job(id)["resumeState"]!.ToJsonString());
+        });
+
+    [Theory]
+    [InlineData("'resumePatch':[],'resumeSequence':0", "/resumeSequence")]
     [InlineData("'resumePatch':[],'resumeBase':1", "/resumeSequence")]
     [InlineData("'resumePatch':[],'resumeBase':1,'resumeSequence':1", "/resumeSequence")]
     [InlineData("'resumeState':1,'resumeBase':1,'resumeSequence':2", "/resumeBase")]

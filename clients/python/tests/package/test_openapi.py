@@ -135,12 +135,13 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
         for path, fields in {
             "LeaseRequest": "queues maxJobs leaseMs waitMs worker pullAheadMs prefetch finish orderedBatchTypes orderedBatchSize",
             "LeaseResult": "jobs results retryAfterMs",
-            "LeasedJob.lease": "token fence expiresAt remainingMs timeoutMs blocksOthers",
+            "LeasedJob.lease": "token fence expiresAt remainingMs timeoutMs blocksOthers acceptsPatches",
             "Ack": "token result logs then unlessCancelled",
-            "Nack": "token error delayMs dead logs then thenOnlyIfDead resumeState resumeSequence progressed",
+            "Nack": "token error delayMs dead logs then thenOnlyIfDead "
+            "resumeState resumePatch resumeBase resumeSequence progressed",
             "Extends.extends": "token leaseMs progress progressSequence logs "
             "resumeState resumePatch resumeBase resumeSequence progressed",
-            "Releases.releases": "token reason started delayMs resumeState resumeSequence progressed "
+            "Releases.releases": "token reason started delayMs resumeState resumePatch resumeBase resumeSequence progressed "
             "then dependsOn onDependencyFailure awaitMessage",
             "Reschedule": "token delayMs runAt payload payloadBase64 contentType priority logs then readMessages",
             "NewLogLines": "at level message",

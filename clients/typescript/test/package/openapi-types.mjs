@@ -53,7 +53,11 @@ const models = [
   ["LeaseResult", "leaseLoop.LeaseResponse"],
   // The worker handles these messages without a named type, so all their fields are listed.
   ["Ack", "{}", "token result logs then unlessCancelled"],
-  ["Nack", "{}", "token error delayMs dead logs then thenOnlyIfDead resumeState resumeSequence progressed"],
+  [
+    "Nack",
+    "{}",
+    "token error delayMs dead logs then thenOnlyIfDead resumeState resumePatch resumeBase resumeSequence progressed",
+  ],
   [
     "Extends.extends",
     "{}",
@@ -62,7 +66,8 @@ const models = [
   [
     "Releases.releases",
     "{}",
-    "token reason started delayMs resumeState resumeSequence progressed then dependsOn onDependencyFailure awaitMessage",
+    "token reason started delayMs resumeState resumePatch resumeBase resumeSequence progressed " +
+      "then dependsOn onDependencyFailure awaitMessage",
   ],
   ["NewLogLines", "{}", "at level message"],
 ];

@@ -30,6 +30,14 @@ public sealed partial class JobModel
         Coverage.Add("resume states that ended an expiry");
     }
 
+    private ModelItem WithWholeState(ModelItem item, string verb) =>
+        item.Patch is not null && Gates.PatchesAcrossLeases && IsTokenValid(item.Token, verb, out ModelJob? job, out _)
+            ? job!.Writes.Resolve(item, verb, job.ResumeState, Coverage)
+            : item with
+            {
+                Patch = null,
+            };
+
     /// <summary>Returns whether a nack will make its job dead.</summary>
     private bool IsFatal(ModelItem nack)
     {

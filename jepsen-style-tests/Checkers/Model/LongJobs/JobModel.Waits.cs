@@ -110,7 +110,7 @@ public sealed partial class JobModel
             return item;
         job.CancelledWaits.Add(job.Fence);
         Coverage.Add("waits of jobs whose cancellation was requested");
-        return item with { FollowUps = [], DependsOn = [], Resume = null };
+        return item with { FollowUps = [], DependsOn = [], Resume = null, Patch = null };
     }
 
     /// <summary>Removes the dependencies that releases have added, because the job starts a new run.</summary>

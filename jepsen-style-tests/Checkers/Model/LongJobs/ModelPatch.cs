@@ -6,9 +6,10 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>A change to the resume state that an extend sends.</summary>
+/// <summary>A change to the resume state that an extend, nack or release sends.</summary>
 /// <param name="Operations">A well-formed JSON Patch.</param>
-public sealed record ModelPatch(string Operations, long BaseSequence, long Sequence, bool Progressed = false)
+/// <param name="BaseSequence">The write that it extends, or null for the leased state.</param>
+public sealed record ModelPatch(string Operations, long? BaseSequence, long Sequence, bool Progressed = false)
 {
     private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 

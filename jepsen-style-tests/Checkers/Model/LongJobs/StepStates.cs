@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
@@ -24,4 +26,16 @@ public static class StepStates
             step,
             progressed
         );
+
+    /// <summary>Returns the patch from the leased state, which may be that of any step of any lease.</summary>
+    public static ModelPatch FirstPatchOf(ulong fence, long step, bool progressed)
+    {
+        IEnumerable<string> additions = JsonNode
+            .Parse(After(fence, step))!
+            .AsObject()
+            .Select(section => $$"""{"op":"add","path":"/{{section.Key}}","value":{{section.Value!.ToJsonString()}}}""");
+        return new($"[{string.Join(',', additions)}]", BaseSequence: null, step, progressed);
+    }
+
+    public static bool IsOfStep(string? state) => state?.StartsWith("""{"steps":""", StringComparison.Ordinal) == true;
 }

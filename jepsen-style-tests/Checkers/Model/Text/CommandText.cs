@@ -449,6 +449,7 @@ internal static partial class CommandText
                     FollowUps = Plain(nack.FollowUps),
                     Logs = ModelLog.DecodeLines(nack.Logs),
                     Resume = ModelResume.Of(nack.Resume),
+                    Patch = ModelPatch.Of(nack.Patch),
                 };
             case CommandType.Extend:
                 Require.Readable(ExtendItem.TryRead(ref reader, out ExtendItem extend));
@@ -470,27 +471,33 @@ internal static partial class CommandText
                     Started = release.Started,
                     AwaitMessage = ModelMailbox.Position.Of(release.AwaitMessage),
                     Resume = ModelResume.Of(release.Resume),
+                    Patch = ModelPatch.Of(release.Patch),
                     FollowUps = Plain(release.FollowUps),
                     DependsOn = PlainJob.DecodeDependencies(release.DependsOn),
                     RunsAfterFailure = new DependencyList(release.DependsOn).RunsAfterFailure,
                 };
             default:
-                Require.Readable(RescheduleItem.TryRead(ref reader, out RescheduleItem reschedule));
-                return new ModelItem(TokenOf(reschedule.Lease))
-                {
-                    DelayMs = reschedule.DelayMs,
-                    RunAtMs = reschedule.RunAtMs,
-                    PayloadKind = reschedule.PayloadKind,
-                    Payload = reschedule.PayloadKind is null or PayloadKind.None
-                        ? null
-                        : ViewText.PayloadText(reschedule.PayloadKind.Value, reschedule.Payload),
-                    ContentType = ViewText.Text(reschedule.ContentType),
-                    Priority = reschedule.Priority,
-                    FirstUnread = reschedule.FirstUnread?.Select(first => ModelMailbox.Position.Of(first)!).ToList(),
-                    FollowUps = Plain(reschedule.FollowUps),
-                    Logs = ModelLog.DecodeLines(reschedule.Logs),
-                };
+                return Reschedule(ref reader);
         }
+    }
+
+    private static ModelItem Reschedule(ref MessagePackReader reader)
+    {
+        Require.Readable(RescheduleItem.TryRead(ref reader, out RescheduleItem reschedule));
+        return new ModelItem(TokenOf(reschedule.Lease))
+        {
+            DelayMs = reschedule.DelayMs,
+            RunAtMs = reschedule.RunAtMs,
+            PayloadKind = reschedule.PayloadKind,
+            Payload = reschedule.PayloadKind is null or PayloadKind.None
+                ? null
+                : ViewText.PayloadText(reschedule.PayloadKind.Value, reschedule.Payload),
+            ContentType = ViewText.Text(reschedule.ContentType),
+            Priority = reschedule.Priority,
+            FirstUnread = reschedule.FirstUnread?.Select(first => ModelMailbox.Position.Of(first)!).ToList(),
+            FollowUps = Plain(reschedule.FollowUps),
+            Logs = ModelLog.DecodeLines(reschedule.Logs),
+        };
     }
 
     private static (Int128 Key, Int128 Body)? KeyOf(scoped in CommandEnvelope envelope) =>

@@ -4,7 +4,8 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// One lease in a nack command:
-/// <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ; logs, allowsAck, resume, thenOnlyIfDead ]</c>.
+/// <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ;
+/// logs, allowsAck, resume, thenOnlyIfDead, patch ]</c>.
 /// </summary>
 public ref struct NackItem : ILeaseVerbItem<NackItem>
 {
@@ -36,6 +37,9 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
     /// <summary>The job's new resume state, if any.</summary>
     public ResumeWrite Resume;
 
+    /// <inheritdoc cref="ExtendItem.Patch"/>
+    public ResumePatch Patch;
+
     /// <summary>Whether <see cref="FollowUps"/> is ignored unless this nack makes the job dead.</summary>
     public bool ThenOnlyIfDead;
 
@@ -59,6 +63,8 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
             Resume.Write(writer);
         if (record.BeginOptional(ThenOnlyIfDead))
             writer.WriteBool(true);
+        if (record.BeginOptional(!Patch.IsEmpty))
+            Patch.Write(writer);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out NackItem item)
@@ -74,6 +80,7 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
             && reader.TryReadOptionalFlag(ref rest, out item.AllowsAck)
             && (reader.TryReadAbsent(ref rest) || ResumeWrite.TryRead(ref reader, out item.Resume))
             && reader.TryReadOptionalFlag(ref rest, out item.ThenOnlyIfDead)
+            && (reader.TryReadAbsent(ref rest) || (item.Resume.IsEmpty && ResumePatch.TryRead(ref reader, out item.Patch)))
             && reader.TryEndRecord(rest);
     }
 }

@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// One lease in a release command:
-/// <c>[ slot, sequence, fence, delayMs|nil ; reason, started, resume, followUps, dependsOn, awaitMessage ]</c>.
+/// <c>[ slot, sequence, fence, delayMs|nil ; reason, started, resume, followUps, dependsOn, awaitMessage, patch ]</c>.
 /// </summary>
 public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
 {
@@ -23,6 +23,9 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
 
     /// <summary>The job's new resume state, if any.</summary>
     public ResumeWrite Resume;
+
+    /// <inheritdoc cref="ExtendItem.Patch"/>
+    public ResumePatch Patch;
 
     /// <summary>The jobs to enqueue atomically (see <see cref="FollowUp.TryReadAll"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> FollowUps;
@@ -60,6 +63,8 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
             writer.WriteRaw(DependsOn);
         if (record.BeginOptional(AwaitMessage is not null))
             AwaitMessage!.Write(writer);
+        if (record.BeginOptional(!Patch.IsEmpty))
+            Patch.Write(writer);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out ReleaseItem item)
@@ -75,6 +80,7 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
             && (reader.TryReadAbsent(ref rest) || DependencyList.TryRead(ref reader, out item.DependsOn))
             && DependencyList.RefersOnlyToFirst(item.DependsOn, new FollowUp.Reader(item.FollowUps).Count)
             && (reader.TryReadAbsent(ref rest) || MessagePosition.TryRead(ref reader, out item.AwaitMessage))
+            && (reader.TryReadAbsent(ref rest) || (item.Resume.IsEmpty && ResumePatch.TryRead(ref reader, out item.Patch)))
             && reader.TryEndRecord(rest);
     }
 

@@ -26,7 +26,8 @@ internal sealed class RunData(BlobStore blobs)
     private const byte HasExpiry = 1 << 5;
     private const byte HasStarted = 1 << 6;
     private const byte HasLeaseKey = 1 << 7;
-    private const byte HasPatchableState = 1 << 6; // in the count that follows the resume fields
+    private const byte HasLeasedState = 1 << 5; // in the count that follows the resume fields
+    private const byte HasPatchableState = 1 << 6; // in the same count
     private const byte HasProgressSequence = 1 << 7; // in the same count
     private const byte HasRepeats = 1 << 3; // in the outcome of an attempt
     private const int AttemptBytes = 1 + (6 * MaxIntegerBytes);
@@ -73,6 +74,9 @@ internal sealed class RunData(BlobStore blobs)
 
     /// <summary>Whether the resume state is the one that the last lease wrote with <see cref="ResumeSequence"/>.</summary>
     public bool IsResumeStatePatchable { get; set; }
+
+    /// <summary>Whether the job has a resume state, and it is the one that the last lease received.</summary>
+    public bool IsResumeStateAsLeased { get; set; }
 
     /// <summary>The attempts that failed before the job last progressed or got other work. They no longer count.</summary>
     public uint ForgivenAttempts { get; set; }
@@ -157,7 +161,7 @@ internal sealed class RunData(BlobStore blobs)
         Log = default;
         ResumeState = default;
         ResumeSequence = 0;
-        IsResumeStatePatchable = false;
+        IsResumeStatePatchable = IsResumeStateAsLeased = false;
         _progressSequence = 0;
         ClearFailureResets();
         AttemptCount = 0;
@@ -369,6 +373,7 @@ internal sealed class RunData(BlobStore blobs)
             byte count = reader.Read();
             AttemptCount = count & CountMask;
             IsResumeStatePatchable = (count & HasPatchableState) != 0;
+            IsResumeStateAsLeased = (count & HasLeasedState) != 0;
             if ((count & HasProgressSequence) != 0)
                 _progressSequence = (long)reader.ReadVarInt();
         }
@@ -474,7 +479,7 @@ internal sealed class RunData(BlobStore blobs)
         writer.WriteVarInt(ForgivenAttempts);
         writer.WriteVarInt((ulong)FailureResets);
         int flags = (IsResumeStatePatchable ? HasPatchableState : 0) | (_progressSequence == 0 ? 0 : HasProgressSequence);
-        writer.Add((byte)(AttemptCount | flags));
+        writer.Add((byte)(AttemptCount | flags | (IsResumeStateAsLeased ? HasLeasedState : 0)));
         if (_progressSequence != 0)
             writer.WriteVarInt((ulong)_progressSequence);
     }

@@ -13,7 +13,8 @@ namespace RaftQueue.Jobs.Views;
 /// </param>
 /// <param name="Rejection">Why a follow-up job was rejected.</param>
 /// <param name="Rejected">
-/// The index of the rejected follow-up job, -1 if the dependencies of a release were rejected, or <see cref="EarlierJob"/>.
+/// The index of the rejected follow-up job, -1 if the dependencies of a release were rejected, <see cref="EarlierJob"/> or
+/// <see cref="Patch"/>.
 /// </param>
 public readonly record struct LeaseVerbRow(
     LeaseVerbStatus Status,
@@ -24,6 +25,9 @@ public readonly record struct LeaseVerbRow(
 {
     /// <summary>The item is deferred because the outcome of an earlier job of its ordered batch is.</summary>
     public const int EarlierJob = -2;
+
+    /// <summary>The item's <see cref="ResumePatch"/> does not apply.</summary>
+    public const int Patch = -3;
 
     internal const int RequiredFields = 1;
 

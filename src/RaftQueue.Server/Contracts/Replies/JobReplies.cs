@@ -86,7 +86,7 @@ public static class JobReplies
     }
 
     /// <summary>Writes the <c>jobs</c> member of the response to a lease request that was granted jobs.</summary>
-    public static bool TryWriteGrants(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body)
+    public static bool TryWriteGrants(ReplyWriter reply, ShardId shard, VersionGates gates, scoped ref MessagePackReader body)
     {
         if (!body.TryOpenRows(out int count))
             return false;
@@ -98,7 +98,7 @@ public static class JobReplies
             reply.BeginObject();
             if (!TryWriteMembers(reply, caller: null, shard, ref grant.Job, fields: null))
                 return false;
-            WriteGrant(reply, shard, grant);
+            WriteGrant(reply, shard, gates, grant);
             reply.EndObject();
         }
 
@@ -120,7 +120,7 @@ public static class JobReplies
         reply.Value(done);
     }
 
-    private static void WriteGrant(ReplyWriter reply, ShardId shard, scoped in GrantView grant)
+    private static void WriteGrant(ReplyWriter reply, ShardId shard, VersionGates gates, scoped in GrantView grant)
     {
         Span<byte> token = stackalloc byte[LeaseToken.MaxTextLength];
         int length = new LeaseToken(new JobId(grant.Job.Sequence, shard, grant.Job.Slot), grant.Fence).Format(token);
@@ -136,6 +136,8 @@ public static class JobReplies
             reply.Member("timeoutMs"u8, timeoutMs);
         if (grant.BlocksOthers)
             reply.Member("blocksOthers"u8, true);
+        if (gates.PatchesAcrossLeases && !grant.Job.ResumeState.IsEmpty)
+            reply.Member("acceptsPatches"u8, true);
         reply.EndObject();
     }
 

@@ -70,12 +70,17 @@ internal static class LeaseVerbReplies
             reply.Member("resumeSequence"u8, resumeSequence);
     }
 
-    /// <summary>Describes why a follow-up job was rejected or, if the index is -1, the dependencies of a release.</summary>
+    /// <summary>Describes why a follow-up job, the dependencies of a release or a patch were rejected.</summary>
     private static Problem Explain(ResultCode code, int index)
     {
         string at = index < 0 ? "" : $"/then/{index}";
         return code switch
         {
+            _ when index == Jobs.Views.LeaseVerbRow.Patch => Problem.At(
+                ProblemCode.WrongState,
+                "/resumePatch",
+                "The patch does not apply to the job's resume state. Repeat the call with resumeState."
+            ),
             ResultCode.JobNotFound => Problem.At(
                 ProblemCode.JobNotFound,
                 $"{at}/dependsOn",

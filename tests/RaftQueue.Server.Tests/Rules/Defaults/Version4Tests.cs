@@ -8,6 +8,7 @@ namespace RaftQueue.Server.Tests.Rules;
 public sealed class Version4Tests
 {
     private const string Ack = "{'acks':[{'token':'TOKEN','unlessCancelled':true}]}";
+    private const string Patch = "'token':'TOKEN','resumePatch':[],'resumeSequence':2";
 
     [Theory]
     [InlineData("PUT /v1/queues/q", "{'onDead':'hold'}", "onDead")]
@@ -26,6 +27,9 @@ public sealed class Version4Tests
     [InlineData("PUT /v1/schedules/s", "{'queue':'q','everyMonths':1,'startAt':'2030-01-01T00:00:00Z'}", "everyMonths")]
     [InlineData("POST /v1/leases/ack", Ack, "unlessCancelled")]
     [InlineData("POST /v1/leases", $"{{'queues':['q'],'finish':{Ack}}}", "unlessCancelled")]
+    [InlineData("POST /v1/leases/nack", $"{{'nacks':[{{{Patch},'resumeBase':1}}]}}", "resumePatch")]
+    [InlineData("POST /v1/leases/release", $"{{'releases':[{{{Patch},'resumeBase':1}}]}}", "resumePatch")]
+    [InlineData("POST /v1/leases/extend", $"{{'extends':[{{{Patch},'leaseMs':1000}}]}}", "resumePatch")]
     public Task ANewInputNeedsTheUpgrade(string request, string? body, string name) =>
         RunAsync(node =>
         {
@@ -65,7 +69,10 @@ public sealed class Version4Tests
             node.Ok("PUT /v1/queues/q", settings);
             node.Ok("PATCH /v1/queues/q", "{'onDead':null}");
             node.Enqueue("q");
-            node.Accepted("ack", node.Lease("q"), "'unlessCancelled':false");
+            node.Accepted("release", node.Lease("q"), "'resumeState':{}");
+            JsonNode job = node.Lease("q")!;
+            Assert.Null(job["lease"]!["acceptsPatches"]);
+            node.Accepted("ack", job, "'unlessCancelled':false");
         });
 
     [Theory]

@@ -27,6 +27,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             "thenOnlyIfDead",
             "logs",
             "resumeState",
+            "resumePatch",
+            "resumeBase",
             "resumeSequence",
             "progressed"
         ),
@@ -48,6 +50,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             "reason",
             "started",
             "resumeState",
+            "resumePatch",
+            "resumeBase",
             "resumeSequence",
             "progressed",
             "then",
@@ -331,12 +335,10 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
                 "resumePatch",
                 $"Must be a JSON Patch of add and remove, whose paths have 1 to {JsonPatch.MaxPathSegments} segments."
             );
-        else if (draft.ResumeBase is not { } baseSequence)
-            _values.Add("resumeBase", "Is required with resumePatch.");
-        else if (shared.Sequence is not { } sequence || sequence <= baseSequence)
-            _values.Add("resumeSequence", "Is required with resumePatch, and must be greater than resumeBase.");
+        else if (shared.Sequence is not { } sequence || sequence <= (draft.ResumeBase ?? 0))
+            _values.Add("resumeSequence", "Is required with resumePatch, and must be greater than 0 and resumeBase.");
         else
-            (patch.BaseSequence, patch.Sequence, patch.Progressed) = (baseSequence, sequence, shared.Progressed);
+            (patch.BaseSequence, patch.Sequence, patch.Progressed) = (draft.ResumeBase, sequence, shared.Progressed);
     }
 
     private void ValidateItem(ref Draft draft)

@@ -2,18 +2,18 @@
 # Compares the working tree with an earlier commit: startup, memory, throughput when cold and when warm, and the .NET client.
 # The two builds take turns in every round, because the speed of a machine drifts. Prints each round, then a table of medians.
 #
-# Usage: compare-commit.sh COMMIT [ROUNDS [steps]], with a COMMIT from 1.0.0 on, and by default 3 rounds. With `steps`, it
-# measures steps instead, which needs python3-aiohttp.
+# Usage: compare-commit.sh COMMIT [ROUNDS [steps | turns]], with a COMMIT from 1.0.0 on, and by default 3 rounds. With `steps`, it
+# measures steps instead, and with `turns` steps that are each followed by a sleep. Both need python3-aiohttp.
 # The working tree's `raftqueue bench` generates the load for both builds. RAFTQUEUE_EARLIER names a directory with a build of
 # COMMIT, which saves building it. Takes about 10 minutes after the builds, and uses ports 26100 to 27300 on 127.0.0.1.
 cd "$(dirname "$0")/../.." || exit 1
 . tests/scripts/suite.sh
-commit="${1:?usage: compare-commit.sh COMMIT [ROUNDS [steps]]}"
+commit="${1:?usage: compare-commit.sh COMMIT [ROUNDS [steps | turns]]}"
 rounds="${2:-3}"
 subject="${3:-}"
 warm_up_seconds=40 # an ordinary build needs this long for its JIT compiler on two cores
 declare -A port=([earlier]=26100 [current]=26200) cluster=()
-[[ $subject =~ ^(steps)?$ ]] || abort "the third argument is 'steps'"
+[[ $subject =~ ^(steps|turns)?$ ]] || abort "the third argument is 'steps' or 'turns'"
 
 clean_up() { for build in "${!cluster[@]}"; do stop "$build"; done; }
 
@@ -22,7 +22,7 @@ build_programs() {
   RAFTQUEUE_PUBLISHED="${RAFTQUEUE_EARLIER:-}" \
     tests/scripts/with-sdk.sh "$scratch/source" tests/scripts/publish.sh "$scratch/earlier" || return 1
   tests/scripts/publish.sh "$scratch/current" || return 1
-  [ "$subject" != steps ] || return 0
+  [ -z "$subject" ] || return 0
   # The same workload is compiled against each commit's client.
   dotnet publish tests/benchmarks/lifecycle -c Release -v q -nologo -o "$scratch/earlier-client" \
     --artifacts-path "$scratch/artifacts" -p:ClientProject="$scratch/source/src/RaftQueue.Client/RaftQueue.Client.csproj" &&
@@ -49,6 +49,10 @@ node_files() { pgrep -P "${cluster[$1]}" | sed "s|.*|/proc/&/$2|" | xargs cat; }
 cpu_ms() { node_files "$1" stat | awk -v hz="$(getconf CLK_TCK)" '{ ticks += $14 + $15 } END { print ticks * 1000 / hz }'; }
 
 resident_mib() { node_files "$1" status | awk '/^VmRSS/ { kib += $2; nodes++ } END { printf "%.1f\n", kib / nodes / 1024 }'; }
+
+written_kb() { # written_kb BUILD: counts the process of `dev` too, which may run a single node itself
+  { cat "/proc/${cluster[$1]}/io" && node_files "$1" io; } | awk '/^write_bytes/ { kb += $2 / 1000 } END { printf "%.0f\n", kb }'
+}
 
 field() { grep -o "\"$1\":[0-9.]*" | cut -d: -f2; } # field NAME: prints the value of a JSON field
 
@@ -85,15 +89,18 @@ measure_client() { # measure_client BUILD
   record allocated "$1" "$(field allocatedBytesPerJob <"$scratch/client.json")"
 }
 
-measure_steps() { # measure_steps BUILD JOBS STEPS
-  local us kb source=.
+measure_steps() { # measure_steps BUILD JOBS STEPS [sleep]
+  local us kb before source=.
   [ "$1" = current ] || source="$scratch/source"
   start "$1" 1
+  [ -z "${4:-}" ] || sleep 3 # a new node fills its spare log segments with zeros
   sync # the previous run's writes must not slow down this one
+  before="$(written_kb "$1")"
   read -r us kb < <(PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$source/clients/python/src" /usr/bin/python3 \
-    tests/benchmarks/steps_load.py "http://127.0.0.1:${port[$1]}" "$scratch/$1-data" "$2" "$3" 2>"$scratch/bench.log")
+    tests/benchmarks/steps_load.py "http://127.0.0.1:${port[$1]}" "$scratch/$1-data" "${@:2}" 2>"$scratch/bench.log")
   record "time-$3" "$1" "$us"
   record "log-$3" "$1" "$kb"
+  record "disk-$3" "$1" "$(($(written_kb "$1") - before))"
   stop "$1"
 }
 
@@ -109,6 +116,17 @@ row() { # row MEASUREMENT TITLE
 heading() { printf '\n| Measurement | %s | Working tree | Ratio (each round) |\n| --- | --- | --- | --- |\n' "$commit"; }
 
 build_programs >"$scratch/build.log" 2>&1 || abort "both builds succeed" "$scratch/build.log"
+if [ "$subject" = turns ]; then
+  for round in $(seq "$rounds"); do
+    for build in earlier current; do measure_steps "$build" 1 500 sleep; done
+  done
+  heading
+  row disk-500 "Written to disk for 500 turns of a 1 KB step and a sleep (KB)"
+  row log-500 "Log written for those turns (KB)"
+  row time-500 "Time for those turns (µs)"
+  rm -rf "$scratch"
+  exit
+fi
 if [ "$subject" = steps ]; then
   for round in $(seq "$rounds"); do
     for build in earlier current; do measure_steps "$build" 200 10; done

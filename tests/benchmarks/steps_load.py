@@ -1,8 +1,9 @@
 """The steps of compare-commit.sh, which a worker of the Python client on the path runs against one node.
 
-Usage: steps_load.py URL DATA_DIRECTORY JOBS STEPS
+Usage: steps_load.py URL DATA_DIRECTORY JOBS STEPS [sleep]
 
 Runs jobs whose steps return 1 KB each, one at a time. Prints their median microseconds, and the kilobytes of log per job.
+With `sleep`, a sleep of 1 ms follows each step.
 """
 
 import asyncio
@@ -21,6 +22,8 @@ RESULT = "x" * 1000
 
 url, data = sys.argv[1], Path(sys.argv[2])
 jobs, steps = map(int, sys.argv[3:5])
+sleeps = sys.argv[5:] == ["sleep"]
+starts: dict[str, float] = {}
 
 
 def log_position():
@@ -40,9 +43,11 @@ def log_position():
 
 
 async def handle(job):
-    started = time.perf_counter()
+    started = starts.setdefault(job.id, time.perf_counter())
     for index in range(steps):
         await job.step_async(f"step-{index}", asyncio.sleep, 0, RESULT)
+        if sleeps:
+            await job.sleep_async(f"sleep-{index}", 0.001)
     return (time.perf_counter() - started) * 1e6
 
 

@@ -94,7 +94,7 @@ public abstract record JobOutcome
         /// The resume state that begins a wait or a sleep. No other request may carry it, because the next run would take the
         /// wait for finished.
         /// </summary>
-        public JsonText? State { get; init; }
+        public ResumeDocument? State { get; init; }
     }
 
     internal sealed record Repeat(TimeSpan Delay, JsonText? Payload, bool StartsOver) : JobOutcome;

@@ -302,7 +302,7 @@ internal ref struct ReplyReader
         Expect(JsonTokenType.StartObject);
         (string? token, long fence, DateTimeOffset expiresAt, TimeSpan? remaining) = (null, 0, default, null);
         TimeSpan? timeout = null;
-        bool blocksOthers = false;
+        (bool blocksOthers, bool acceptsPatches) = (false, false);
         while (NextMember(out ReadOnlySpan<char> name))
         {
             if (name is "token")
@@ -315,6 +315,8 @@ internal ref struct ReplyReader
                 remaining = MillisecondsConverter.FromMilliseconds(_json.GetInt64());
             else if (name is "blocksOthers")
                 blocksOthers = _json.GetBoolean();
+            else if (name is "acceptsPatches")
+                acceptsPatches = _json.GetBoolean();
             else if (name is "timeoutMs")
                 timeout = MillisecondsConverter.FromMilliseconds(_json.GetInt64());
             else
@@ -329,6 +331,7 @@ internal ref struct ReplyReader
             Remaining = remaining,
             Timeout = timeout,
             BlocksOthers = blocksOthers,
+            AcceptsPatches = acceptsPatches,
         };
     }
 

@@ -29,7 +29,7 @@ public sealed record Extend(
     /// </summary>
     public bool? Progressed { get; init; }
 
-    /// <summary>A JSON Patch that replaces <see cref="ResumeState"/>. It applies to the write <see cref="ResumeBase"/>.</summary>
+    /// <summary>A JSON Patch instead of <c>ResumeState</c>, for the write <c>ResumeBase</c> or else the leased state.</summary>
     [JsonInclude]
     internal JsonText? ResumePatch { get; init; }
 

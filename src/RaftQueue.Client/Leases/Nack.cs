@@ -33,4 +33,11 @@ public sealed record Nack(string Token, string? Error = null)
 
     /// <inheritdoc cref="Extend.Progressed"/>
     public bool? Progressed { get; init; }
+
+    /// <inheritdoc cref="Extend.ResumePatch"/>
+    [JsonInclude]
+    internal JsonText? ResumePatch { get; init; }
+
+    [JsonInclude]
+    internal long? ResumeBase { get; init; }
 }

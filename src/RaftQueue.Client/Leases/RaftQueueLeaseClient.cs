@@ -55,7 +55,11 @@ public sealed class RaftQueueLeaseClient : IDisposable
             options,
             "nack",
             nacks => new LeaseItems { Nacks = nacks },
-            nack => (nack.Error?.Length ?? 0) + CountBytes(nack.ResumeState) + Length(nack.Then) + Length(nack.Logs)
+            nack =>
+                (nack.Error?.Length ?? 0)
+                + CountBytes(nack.ResumeState ?? nack.ResumePatch)
+                + Length(nack.Then)
+                + Length(nack.Logs)
         );
         _extend = new(
             _api,
@@ -71,7 +75,8 @@ public sealed class RaftQueueLeaseClient : IDisposable
             options,
             "release",
             releases => new LeaseItems { Releases = releases },
-            release => (release.Reason?.Length ?? 0) + CountBytes(release.ResumeState) + Length(release.Then)
+            release =>
+                (release.Reason?.Length ?? 0) + CountBytes(release.ResumeState ?? release.ResumePatch) + Length(release.Then)
         );
         _reschedule = new(
             _api,

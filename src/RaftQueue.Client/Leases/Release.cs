@@ -31,6 +31,13 @@ public sealed record Release(string Token)
     /// <inheritdoc cref="Extend.Progressed"/>
     public bool? Progressed { get; init; }
 
+    /// <inheritdoc cref="Extend.ResumePatch"/>
+    [JsonInclude]
+    internal JsonText? ResumePatch { get; init; }
+
+    [JsonInclude]
+    internal long? ResumeBase { get; init; }
+
     /// <inheritdoc cref="Ack.Then"/>
     public IReadOnlyList<NewJob>? Then { get; init; }
 

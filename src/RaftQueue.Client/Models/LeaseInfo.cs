@@ -34,4 +34,9 @@ public sealed record LeaseInfo
     /// <summary>Whether other jobs of the queue waited for this job's group or concurrency limit when it was leased.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool BlocksOthers { get; init; }
+
+    /// <summary>Whether the lease's first write and its outcome can be patches of the job's resume state.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal bool AcceptsPatches { get; init; }
 }

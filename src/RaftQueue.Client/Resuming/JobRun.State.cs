@@ -14,6 +14,12 @@ internal sealed partial class JobRun
     /// <summary>Whether the cluster has a test's clock, which does not advance with real time.</summary>
     public bool HasTestClock { get; set; }
 
+    /// <summary>Whether the last report of the outcome had a patch instead of the whole state.</summary>
+    public bool HasReportedPatch { get; set; }
+
+    /// <summary>Whether the cluster has rejected such a report.</summary>
+    public bool MustReportWholeState { get; set; }
+
     /// <summary>The cluster's time in Unix milliseconds, which does not depend on this machine's clock.</summary>
     public long ClusterTimeMs =>
         (RunningJob.Job.Lease!.ExpiresAt - (RunningJob.Job.Lease.Remaining ?? _duration)).ToUnixTimeMilliseconds()
@@ -80,9 +86,17 @@ internal sealed partial class JobRun
     private async Task<bool> WriteAsync(bool withLogs, bool mayPatch)
     {
         UnsentState state = RunningJob.State!;
-        if (_isHandled || state.NextWrite(new Extend(RunningJob.Token, _duration), mayPatch) is not var (extend, document))
+        if (_isHandled || state.Next(mayPatch) is not { } write)
             return false;
-        (long sequence, bool isPatch) = (extend.ResumeSequence!.Value, extend.ResumePatch is not null);
+        (long sequence, bool isPatch) = (write.Sequence, write.Patch is not null);
+        var extend = new Extend(RunningJob.Token, _duration)
+        {
+            ResumeState = write.State,
+            ResumePatch = write.Patch,
+            ResumeBase = write.Base,
+            ResumeSequence = sequence,
+            Progressed = write.Progressed,
+        };
         try
         {
             LeaseResult result = await (
@@ -90,7 +104,7 @@ internal sealed partial class JobRun
             ).ConfigureAwait(false);
             if (isPatch && result.Status is LeaseStatus.Ok or LeaseStatus.Invalid && (result.ResumeSequence ?? 0) < sequence)
                 return await WriteAsync(withLogs, mayPatch: false).ConfigureAwait(false);
-            OnStateSent(state, sequence, document, result);
+            OnStateSent(state, sequence, write.Document, result);
             if (result.Status == LeaseStatus.Ok || result.MayFinish)
                 return result.MayFinish;
         }

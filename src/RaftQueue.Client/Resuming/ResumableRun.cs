@@ -92,7 +92,7 @@ internal sealed partial class ResumableRun
 
     public bool HasProgressed => Failures.HasRecorded || HasFinishedWork;
 
-    private ResumeDocument? ReadableDocument => _document ??= _leased = ResumeDocument.Of(Job);
+    private ResumeDocument? ReadableDocument => _document ??= ReadLeased();
 
     /// <summary>Returns the next logical time, which orders the calls of the run. Requires the lock.</summary>
     public long Tick() => ++_clock;
@@ -219,4 +219,12 @@ internal sealed partial class ResumableRun
 
     private Exception RejectLostWait() =>
         Reject("The job no longer has the dependencies of a stored wait. Clear its resume state to run it from the beginning.");
+
+    private ResumeDocument? ReadLeased()
+    {
+        _leased = ResumeDocument.Of(Job);
+        if (_leased is not null && Job.Lease is { AcceptsPatches: true })
+            _running.GetOrCreateState().BeginWith(_leased);
+        return _leased;
+    }
 }

@@ -138,7 +138,7 @@ internal sealed partial class RunWaits
             throw RejectConcurrent(call, other.Key);
         document = run.Failures.NumberCall(document, call.Key);
         document = run.WithinLimit(run.Failures.MarkContinued(document), $"The {Keys.Describe(call.Key)}");
-        (call.Suspension, _suspended) = (run.End(release with { State = document.ToJson() }), call);
+        (call.Suspension, _suspended) = (run.End(release with { State = document }), call);
     }
 
     private Exception RejectConcurrent(Call call, string otherKey) =>

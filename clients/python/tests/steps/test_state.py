@@ -4,7 +4,7 @@ import asyncio
 import json
 from unittest import mock
 
-from raftqueue import PermanentError
+from raftqueue import NewJob, PermanentError
 from raftqueue._leasing.lease_keeper import LeaseKeeper
 from raftqueue._resuming.state import parse_state
 from raftqueue.testing import FakeJob
@@ -72,10 +72,45 @@ class StateTests(StepCase):
         self.assertEqual(60, len(stored["contains"]["cursor:row"]))
         self.assertLess(max(len(json.dumps(request.body)) for request in proxy.requests if has_state(request)), 700)
 
+    async def test_the_requests_of_a_turn_do_not_grow_with_earlier_turns(self):
+        def handle(job):
+            for turn in range(12):
+                job.step(f"step-{turn}", lambda: "x" * 1000)
+                job.sleep(f"sleep-{turn}", 0.001)
+            job.wait_for_jobs("children", [NewJob("child")])
+            job.receive("answer", "answer", timeout=0.001)
+            job.cursor("row", 0).advance(job.attempt)
+            self.act("end", OSError())
+            job.step("last", int)
+            self.assertEqual(job._resumable.state.members, api("GET", f"jobs/{job.id}")["resumeState"])
+            return job.attempt
+
+        proxy = await self.proxy()
+        job_id = await self.begin(lambda job: None if job.payload == "child" else handle(job), servers=proxy.url)
+        self.assertEqual(2, await self.result(job_id))
+        self.assertLess(max(len(json.dumps(request.body)) for request in proxy.requests), 2500)
+
+    async def test_a_rejected_patch_of_a_release_is_followed_by_the_whole_state(self):
+        def handle(job):
+            for name in "a", "b":
+                self.step(job, name)
+                job.sleep(name, 0.001)
+            return list(job.resume_state["sleeps"])
+
+        def reject_patches(request):
+            if request.path.endswith("/release") and "resumePatch" in request.body["releases"][0]:
+                return 200, {"results": [{"status": "invalid", "code": "wrong_state", "pointer": "/resumePatch"}]}
+            return None
+
+        proxy = await self.proxy(reject_patches)
+        self.assertEqual(["a", "b"], await self.result(await self.begin(handle, max_attempts=1, servers=proxy.url)))
+        self.assertEqual(["a", "b"], self.effects)
+        self.assertTrue(any(map(reject_patches, proxy.requests)))
+
     def test_a_patch_has_removals_and_values_that_python_considers_equal(self):
         before = parse_state({"cursors": {"c": 1}, "attempts": {"a": 1}, "order": {"a": 1, "b": 2}})
         after = before.with_entry("cursor", "c", True).without(["a"], "attempt", "order")
-        changes = [" ".join(map(str, change.values())) for change in after.patch_fields(before)["resumePatch"]]
+        changes = [" ".join(map(str, change.values())) for change in before.as_patch(after.fields)["resumePatch"]]
         self.assertEqual(["remove /attempts", "add /cursors/c True", "remove /order/a"], changes)
 
     async def test_an_unknown_state_is_left_for_a_newer_worker(self):

@@ -25,9 +25,10 @@ class FanOutTests(Case):
         return [NewJob(payload, type="child") for payload in payloads]
 
     async def test_each_wait_creates_its_jobs_once_and_returns_their_outcomes(self):
-        proxy, follow_ups = await self.proxy(first("/release", "lose")), new_name()
+        proxy, follow_ups, states = await self.proxy(first("/release", "lose")), new_name(), []
 
         def parent(job):
+            states.append(job.resume_state)
             job.then(follow_ups, "once")
             job.log("run")
             found = job.wait_for_jobs("none", []) + job.wait_for_jobs("first", self.children("a", "b"))
@@ -41,10 +42,7 @@ class FanOutTests(Case):
         self.assertEqual([None, "a", "b", "die", "c"], self.payloads())
         self.assertEqual(["once"], await until(lambda: self.payloads(follow_ups)))
         self.assertEqual(3, [line.message for line in (await self.client.get_job_log(job_id)).lines].count("run"))
-        states = [item["resumeState"] for request in proxy.sent_to("/release") for item in request.body["releases"]]
-        ranges = {
-            name: (wait["first"], wait["count"]) for name, wait in max((state["waits"] for state in states), key=len).items()
-        }
+        ranges = {name: (wait["first"], wait["count"]) for name, wait in states[-1]["waits"].items()}
         self.assertEqual({"none": (0, 0), "first": (0, 2), "second": (2, 2)}, ranges)
 
     async def test_a_dead_job_kills_the_waiting_one_by_default(self):

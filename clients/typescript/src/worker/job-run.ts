@@ -409,6 +409,12 @@ export class JobRun {
   /** Giving up would waste completed work, so an outcome is repeated for as long as it can still count. */
   async #send({ verb, fields }: Outcome, mayJoinLeaseRequest = true): Promise<LeaseResult> {
     const { leases, pendingOutcomes, deadline } = this.#worker;
+    const patch = this.#call.resumable?.asPatch(fields);
+    if (patch) {
+      const result = await this.#send({ verb, fields: patch }, mayJoinLeaseRequest);
+      // As for an extension, only the rejection of the whole state counts.
+      if (result.status !== "invalid") return result;
+    }
     const item = this.#itemOf({ verb, fields });
     let carried: LeaseResult | undefined;
     if (mayJoinLeaseRequest && verb !== "release") {

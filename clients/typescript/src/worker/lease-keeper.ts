@@ -50,6 +50,10 @@ export class LeaseKeeper {
     this.#expiresAt = grantedAt + job.lease.remainingMs;
   }
 
+  get patchesAcrossLeases(): boolean {
+    return this.#job.lease.acceptsPatches === true;
+  }
+
   /** Whether the lease has expired and no node has responded for a further lease duration, so the job may run elsewhere. */
   get isAbandoned(): boolean {
     return this.#untilAbandonedMs <= 0;

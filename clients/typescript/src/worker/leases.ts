@@ -17,7 +17,15 @@ export type Verb = "ack" | "nack" | "reschedule" | "release" | "extend";
 type Lane = Verb | "state";
 
 export interface LeasedJob extends Job {
-  lease: { token: string; fence: number; expiresAt: string; remainingMs: number; blocksOthers?: boolean; timeoutMs?: number };
+  lease: {
+    token: string;
+    fence: number;
+    expiresAt: string;
+    remainingMs: number;
+    blocksOthers?: boolean;
+    timeoutMs?: number;
+    acceptsPatches?: boolean;
+  };
 }
 
 export interface LeaseResult {

@@ -44,6 +44,36 @@ test("the request of a step does not grow with earlier steps", async (t) => {
   assert.ok(Math.max(...sizes) < 700, `${sizes}`);
 });
 
+test("the requests of a turn do not grow with earlier turns", async (t) => {
+  const proxy = await startProxy(t);
+  const run = async ({ attempt, step, sleep, cursor, receive, waitForJobs, resumeState }) => {
+    for (let turn = 0; turn < 12; turn++) {
+      await step(`step-${turn}`, () => "x".repeat(1000));
+      await sleep(`sleep-${turn}`, 1);
+    }
+    await waitForJobs("children", [{ type: "child" }]);
+    await receive("answer", "answer", { timeoutMs: 1 });
+    await cursor("row", 0).advance(attempt);
+    if (attempt === 1) throw new RetryAfterError("again", 0);
+    return [Object.keys(resumeState.steps).length, Object.keys(resumeState.sleeps).length, resumeState.cursors];
+  };
+  assert.deepEqual(await (await runJob(t, run, { proxy, handlers: { child: () => {} } })).result(), [12, 12, { row: 1 }]);
+  const sizes = proxy.requests.map(({ body }) => body?.length ?? 0);
+  assert.ok(Math.max(...sizes) < 2500, `${sizes}`);
+});
+
+test("a rejected patch of a release is followed by the whole state", async (t) => {
+  const isPatch = ({ path, body }) => path.endsWith("/release") && body.includes('"resumePatch"');
+  const rejection = { status: 200, text: JSON.stringify({ results: [{ status: "invalid", code: "wrong_state" }] }) };
+  const proxy = await startProxy(t, (request) => (isPatch(request) ? rejection : undefined));
+  const run = async ({ attempt, sleep, resumeState }) => {
+    for (const name of ["a", "b"]) await sleep(name, 1);
+    return [attempt, Object.keys(resumeState.sleeps)];
+  };
+  assert.deepEqual(await (await runJob(t, run, { proxy })).result(), [1, ["a", "b"]]);
+  assert.ok(proxy.requests.some(isPatch));
+});
+
 test("a patch removes entries and empty sections", async (t) => {
   const proxy = await startProxy(t);
   const run = async ({ id, step }) => {
@@ -56,7 +86,7 @@ test("a patch removes entries and empty sections", async (t) => {
   };
   const { result } = await runJob(t, run, { proxy, resumeState: { attempts: { a: 1, b: 1 } } });
   assert.deepEqual(await result(), [{ a: 1, b: 1 }, { b: 1 }, null]);
-  assert.equal(proxy.requests.filter(({ path, body }) => path.endsWith("/extend") && body.includes('"resumeState"')).length, 1);
+  assert.equal(proxy.requests.filter(({ path, body }) => path.endsWith("/extend") && body.includes('"resumeState"')).length, 0);
 });
 
 test("an unknown state is left for a newer worker", async (t) => {

@@ -11,6 +11,13 @@ internal sealed partial class JobRunner
     private bool TryPrepareRetry(JobRun run, LeaseResult result, ref TimeSpan pause, CancellationToken timeout, out Task prepared)
     {
         prepared = Task.CompletedTask;
+        if (run.HasReportedPatch && result.Status == LeaseStatus.Invalid)
+        {
+            // As for an extension, only the rejection of the whole state counts.
+            (run.HasReportedPatch, run.MustReportWholeState) = (false, true);
+            return true;
+        }
+
         switch (OutcomeActions.For(run.Outcome!, result))
         {
             case OutcomeAction.Postpone when !timeout.IsCancellationRequested:

@@ -254,7 +254,9 @@ internal sealed partial class JobRunner(
 
     private object ItemOf(JobRun run)
     {
-        object item = OutcomeItems.Of(run.RunningJob, run.Outcome!);
+        bool mayPatch = run.RunningJob.Job.Lease!.AcceptsPatches && !run.MustReportWholeState;
+        object item = OutcomeItems.Of(run.RunningJob, run.Outcome!, mayPatch);
+        run.HasReportedPatch = item is Nack { ResumePatch: not null } or Release { ResumePatch: not null };
         return run.Outcome is JobOutcome.Success { YieldsToCancellation: true }
             ? client.Leases.YieldingAcks.Mark((Ack)item)
             : item;

@@ -4,12 +4,17 @@ namespace RaftQueue.Client;
 internal static class OutcomeItems
 {
     /// <summary>Returns an <see cref="Ack"/>, <see cref="Nack"/>, <see cref="Release"/> or <see cref="Reschedule"/>.</summary>
-    public static object Of(RunningJob running, JobOutcome outcome)
+    public static object Of(RunningJob running, JobOutcome outcome, bool mayPatch)
     {
         if (running.IsPermanentFailure(outcome))
             running.FindResumable()?.OnDying();
         IReadOnlyList<NewLogLine>? logs = running.Logs?.FinalBatch();
-        (JsonText State, long Sequence, bool? Progressed)? unsent = outcome.IsSuccess ? null : running.State?.Next();
+        StateWrite? unsent = outcome switch
+        {
+            { IsSuccess: true } => null,
+            JobOutcome.Return { State: { } waiting } => running.GetOrCreateState().Last(waiting, mayPatch),
+            _ => running.State?.Next(mayPatch),
+        };
         return outcome switch
         {
             JobOutcome.Success success => new Ack(running.Token, success.Result) { Then = outcome.FollowUps, Logs = logs },
@@ -21,29 +26,23 @@ internal static class OutcomeItems
                 Then = outcome.FollowUps,
                 ThenOnlyIfDead = outcome.FollowUps is null ? null : true,
                 ResumeState = unsent?.State,
+                ResumePatch = unsent?.Patch,
+                ResumeBase = unsent?.Base,
                 ResumeSequence = unsent?.Sequence,
-                Progressed = unsent?.Progressed,
-            },
-
-            // Without a sequence number, the state is stored whatever was sent before.
-            JobOutcome.Return { State: { } state } waiting => new Release(running.Token)
-            {
-                Delay = waiting.Delay,
-                Reason = waiting.Reason,
-                Started = true,
-                Then = outcome.FollowUps,
-                DependsOn = waiting.Wait?.DependsOn,
-                OnDependencyFailure = waiting.Wait?.OnFailure,
-                AwaitMessage = waiting.AwaitMessage,
-                ResumeState = state,
                 Progressed = unsent?.Progressed,
             },
             JobOutcome.Return back => new Release(running.Token)
             {
                 Delay = back.Delay,
                 Reason = back.Reason,
-                Started = back.Started,
+                Started = back.Started || back.State is not null,
+                Then = back.State is null ? null : outcome.FollowUps,
+                DependsOn = back.Wait?.DependsOn,
+                OnDependencyFailure = back.Wait?.OnFailure,
+                AwaitMessage = back.AwaitMessage,
                 ResumeState = unsent?.State,
+                ResumePatch = unsent?.Patch,
+                ResumeBase = unsent?.Base,
                 ResumeSequence = unsent?.Sequence,
                 Progressed = unsent?.Progressed,
             },

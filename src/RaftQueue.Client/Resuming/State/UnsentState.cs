@@ -40,26 +40,29 @@ internal sealed class UnsentState
         }
     }
 
-    /// <summary>Returns the state to send with its sequence number, or null if there is none.</summary>
-    public (JsonText State, long Sequence, bool? Progressed)? Next()
-    {
-        // Serializing under the lock ensures that a higher number never has an older state.
-        lock (_lock)
-            return IsPending ? (_serialize!(), _sequence, _hasProgressed ? true : null) : null;
-    }
-
-    /// <summary>Returns an extension with the state or its changes, and the document. Null if nothing is pending.</summary>
-    public (Extend Extend, ResumeDocument? Document)? NextWrite(Extend plain, bool mayPatch)
+    /// <summary>Lets the first write be a patch of the leased state.</summary>
+    public void BeginWith(ResumeDocument leased)
     {
         lock (_lock)
         {
-            if (!IsPending)
-                return null;
-            Extend write = plain with { ResumeSequence = _sequence, Progressed = _hasProgressed ? true : null };
-            return mayPatch && _document is not null && _confirmedDocument is not null
-                ? (write with { ResumePatch = _document.ToPatch(_confirmedDocument), ResumeBase = _confirmed }, _document)
-                : (write with { ResumeState = _serialize!() }, _document);
+            if (_confirmed == 0)
+                _confirmedDocument = leased;
         }
+    }
+
+    /// <summary>Returns the write of the newest state, or null if nothing is pending.</summary>
+    public StateWrite? Next(bool mayPatch = false)
+    {
+        // Serializing under the lock ensures that a higher number never has an older state.
+        lock (_lock)
+            return IsPending ? WriteOf(_sequence, _document, _serialize!, mayPatch) : null;
+    }
+
+    /// <summary>Returns the write of a state that only the run's outcome stores. It follows all other writes.</summary>
+    public StateWrite Last(ResumeDocument document, bool mayPatch)
+    {
+        lock (_lock)
+            return WriteOf(_sequence + 1, document, document.ToJson, mayPatch);
     }
 
     public void Confirm(long sequence, ResumeDocument? document)
@@ -77,5 +80,20 @@ internal sealed class UnsentState
         string message = $"The job's resume state was rejected: {reason.Message}";
         lock (_lock)
             _rejection ??= new RaftQueueException(reason.Code, message, reason) { Status = reason.Status };
+    }
+
+    private StateWrite WriteOf(long sequence, ResumeDocument? document, Func<JsonText> serialize, bool mayPatch)
+    {
+        var write = new StateWrite(sequence, IsPending && _hasProgressed ? true : null, document);
+        return mayPatch && document is not null && _confirmedDocument is not null
+            ? write with
+            {
+                Patch = document.ToPatch(_confirmedDocument),
+                Base = _confirmed > 0 ? _confirmed : null,
+            }
+            : write with
+            {
+                State = serialize(),
+            };
     }
 }

@@ -19,6 +19,7 @@ internal sealed record Script(
     int SleepMs = 0,
     int Steps = 0,
     int StepBytes = 0,
+    int StepSleepMs = 0,
     int? ResultBytes = null,
     int? ThenBytes = null,
     Receive[]? Receives = null,
@@ -86,7 +87,12 @@ internal abstract class ScriptHandler(string name, ILogger logger) : IJobHandler
         if (job.Log is not null)
             log(job.Log);
         for (int i = 0; i < job.Steps; i++)
+        {
             await context.StepAsync($"step-{i}", () => Task.FromResult(new string('x', job.StepBytes)));
+            if (job.StepSleepMs > 0)
+                await context.SleepAsync($"sleep-{i}", TimeSpan.FromMilliseconds(job.StepSleepMs));
+        }
+
         await ReceiveAndReactAsync(job, context);
         if (job.Starve)
             Starve(job.Gate!, context.Job.Id);

@@ -7,6 +7,7 @@ from waiting import expect, require
 
 STEPS = 30
 STEP_BYTES = 100
+TURNS = 8
 
 
 def extends_in(exchanges):
@@ -83,9 +84,56 @@ def mismatched_patch_is_followed_by_the_whole_state(t):
     expect("the whole states", whole_states(run_steps(t, before=Once(patch_of(9), replace_state))), [1, 10])
 
 
+def run_turns(t, before=lambda _: None, after=lambda _: None):
+    """Checks that a job stores all its steps and sleeps without using an attempt, and returns the writes that the worker sent."""
+    worker, proxy = t.observed_worker()
+    proxy.before, proxy.after = before, after
+    job_id = t.enqueue(gated=True, steps=TURNS, stepBytes=STEP_BYTES, stepSleepMs=1)
+    last = f"sleep-{TURNS - 1}"
+    job = t.await_job(job_id, "the last sleep is stored", lambda job: last in str(job.get("resumeState")))
+    expect("the steps", job["resumeState"]["steps"], {f"step-{index}": "x" * STEP_BYTES for index in range(TURNS)})
+    expect("the sleeps", list(job["resumeState"]["sleeps"]), [f"sleep-{index}" for index in range(TURNS)])
+    t.open_gate()
+    t.expect_one_attempt(job_id)
+    worker.kill()
+    releases = [item for exchange in proxy.requests for item in exchange.request.get("releases", [])]
+    return [item for item in extends_in(proxy.requests) + releases if "resumeSequence" in item]
+
+
+def release_of(turn):
+    return lambda exchange: f'/sleeps/sleep-{turn}"' in json.dumps(exchange.request)
+
+
+def turns_send_only_their_changes(t):
+    """One release is lost, one loses its response, and both arrive again during a later lease."""
+    lost_request, lost_response = Once(release_of(2), DROP), Once(release_of(4), DROP)
+
+    def deliver_earlier_releases(_):
+        for rule in lost_response, lost_request:
+            t.cluster.call("POST", "/v1/leases/release", rule.exchange.request)
+
+    delayed = Once(release_of(6), deliver_earlier_releases)
+    writes = run_turns(t, before=lambda exchange: lost_request(exchange) or delayed(exchange), after=lost_response)
+    require("the releases were delivered late", delayed.exchange)
+    expect("the whole states", whole_states(writes), [1])
+    sizes = [len(json.dumps(write | {"logs": []})) for write in writes]
+    require(f"no write grows with the earlier turns: {sizes}", max(sizes) < STEP_BYTES + 400)
+
+
+def mismatched_release_is_followed_by_the_whole_state(t):
+    def replace_state(exchange):
+        [item] = exchange.request["releases"]
+        other = {"token": item["token"], "leaseMs": 60_000, "resumeState": {"sleeps": {"other": 1}}}
+        t.cluster.call("POST", "/v1/leases/extend", {"extends": [other]})
+
+    expect("the whole states", whole_states(run_turns(t, before=Once(release_of(4), replace_state))), [1, 5])
+
+
 SCENARIOS = [
     delayed_progress_is_ignored,
     steps_send_only_their_changes,
     steps_survive_lost_and_delayed_patches,
     mismatched_patch_is_followed_by_the_whole_state,
+    turns_send_only_their_changes,
+    mismatched_release_is_followed_by_the_whole_state,
 ]

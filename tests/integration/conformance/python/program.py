@@ -155,6 +155,8 @@ async def handle_with_asyncio(handler, job):
     with running(handler, job):
         for index in range(job.payload.get("steps", 0)):
             await job.step_async(f"step-{index}", asyncio.sleep, 0, "x" * job.payload["stepBytes"])
+            if sleep_ms := job.payload.get("stepSleepMs"):
+                await job.sleep_async(f"sleep-{index}", sleep_ms / 1000)
         cursor = job.cursor("before", 0) if job.payload.get("reaction") == "advance" else None
         for call, message, options in receives_of(job):
             report_received(job, call, await job.receive_async(f"receive-{call}", message, **options))
@@ -180,6 +182,8 @@ def handle_with_threads(handler, job):
     with running(handler, job):
         for index in range(job.payload.get("steps", 0)):
             job.step(f"step-{index}", lambda: "x" * job.payload["stepBytes"])
+            if sleep_ms := job.payload.get("stepSleepMs"):
+                job.sleep(f"sleep-{index}", sleep_ms / 1000)
         cursor = job.cursor("before", 0) if job.payload.get("reaction") == "advance" else None
         for call, message, options in receives_of(job):
             report_received(job, call, job.receive(f"receive-{call}", message, **options))

@@ -40,7 +40,10 @@ async function handle(handler, job) {
   emit("started", { id, handler, fence, at: Date.now() });
   if (payload.progress) job.setProgress(payload.progress);
   if (payload.log) job.log(payload.log);
-  for (let i = 0; i < (payload.steps ?? 0); i++) await job.step(`step-${i}`, () => "x".repeat(payload.stepBytes));
+  for (let i = 0; i < (payload.steps ?? 0); i++) {
+    await job.step(`step-${i}`, () => "x".repeat(payload.stepBytes));
+    if (payload.stepSleepMs) await job.sleep(`sleep-${i}`, payload.stepSleepMs);
+  }
   const cursor = payload.reaction === "advance" && job.cursor("before", 0);
   for (const [call, { message, timeoutMs }] of (payload.receives ?? []).entries()) {
     const received = await job.receive(`receive-${call}`, message, { timeoutMs });

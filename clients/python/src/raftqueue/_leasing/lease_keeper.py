@@ -74,6 +74,18 @@ class LeaseKeeper:
         return self._stored.sequence if self._stored else 0
 
     @property
+    def _accepts_patches(self) -> bool:
+        """Whether the first write and the outcome can be patches too."""
+        return self._job.raw["lease"].get("acceptsPatches") is True
+
+    @property
+    def _base(self) -> State | None:
+        """The version that a patch can extend, if any."""
+        if self._stored is None and self._accepts_patches and (resumable := self._job._resumable):
+            return State(resumable.state.leased)
+        return self._stored
+
+    @property
     def _unsent(self) -> State | None:
         resumable = self._job._resumable
         if resumable is None or self._is_state_rejected:
@@ -224,6 +236,10 @@ class LeaseKeeper:
 
         The caller repeats a call whose result is postponed. With `with_lease_request`, a lease request may carry the outcome.
         """
+        if "resumeState" in fields and self._accepts_patches and (base := self._base):
+            result = await self.finish(verb, base.as_patch(fields), with_lease_request=with_lease_request)
+            if result["status"] != "invalid":  # As for an extension, only the rejection of the whole state counts.
+                return result
         item: Json = {"token": self._token, **fields}
         if verb != "release" and (logs := self._job._logs.batch(final=True)):
             item["logs"] = logs
@@ -250,8 +266,8 @@ class LeaseKeeper:
 
     async def _send_state(self, item: Json, state: State) -> Json:
         """Sends what has changed since the stored version, or the whole state if there is none or the patch is not applied."""
-        if self._stored:
-            result = await self._send("extend", item | state.patch_fields(self._stored))
+        if base := self._base:
+            result = await self._send("extend", base.as_patch(item | state.fields))
             if result.get("resumeSequence", 0) >= state.sequence:
                 self._stored = state
             if self._stored is state or result["status"] not in ("ok", "invalid"):

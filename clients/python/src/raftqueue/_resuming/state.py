@@ -41,14 +41,12 @@ class State:
         """The fields of the extend, nack or release that stores this version."""
         return {"resumeState": self.members, "resumeSequence": self.sequence, "progressed": self.has_progressed}
 
-    def patch_fields(self, stored: "State") -> Json:
-        """The fields of the extend that turns a stored version into this one."""
-        return {
-            "resumePatch": list(_changes("", stored.members, self.members)),
-            "resumeBase": stored.sequence,
-            "resumeSequence": self.sequence,
-            "progressed": self.has_progressed,
-        }
+    def as_patch(self, fields: Json) -> Json:
+        """Replaces the whole state in the fields of a call with its changes since this version, which the cluster has."""
+        patch = {name: value for name, value in fields.items() if name != "resumeState"}
+        patch["resumePatch"] = list(_changes("", self.members, fields["resumeState"]))
+        patch["resumeSequence"] = max(fields["resumeSequence"], self.sequence + 1)  # A release may have changed nothing.
+        return patch | ({"resumeBase": self.sequence} if self.sequence else {})
 
     @property
     def read_counts(self) -> dict[str, int]:

@@ -46,6 +46,10 @@ export class ResumableRun {
     return this.#parts?.run.writer.unsaved;
   }
 
+  asPatch(fields: Record<string, unknown>): Record<string, unknown> | undefined {
+    return this.#parts?.run.writer.asPatch(fields);
+  }
+
   /** The messages that a reschedule drops, if there are any. */
   get readMessages(): { name: string; count: number }[] | undefined {
     const counts = this.#has("receives") ? [...this.#open().receives.readCounts] : [];

@@ -3,7 +3,7 @@ import { PermanentError } from "../../errors.js";
 import type { LeaseResult } from "../leases.js";
 import { outcomeAction } from "../outcome-action.js";
 import { patchBetween, type Snapshot } from "./patch.js";
-import type { ResumeState } from "./state.js";
+import { ResumeState } from "./state.js";
 
 /** How long a cursor's new value waits for the next one before it is sent. */
 const SAVE_DELAY_MS = 1_000;
@@ -16,6 +16,8 @@ export interface StateKeeper {
   readonly saveDelayMs?: number;
   /** Whether `store` accepts a `resumePatch` in place of the `resumeState`. A test job's does not. */
   readonly acceptsPatches?: boolean;
+  /** Whether the first write and the outcome can be patches too. */
+  readonly patchesAcrossLeases?: boolean;
   store(fields: Record<string, unknown>): Promise<LeaseResult | undefined>;
 }
 
@@ -36,12 +38,20 @@ export class StateWriter {
   constructor(state: ResumeState, keeper: StateKeeper) {
     this.state = state;
     this.#keeper = keeper;
+    if (keeper.patchesAcrossLeases) this.#saved = state.snapshot();
   }
 
   /** The fields that add the unconfirmed changes, if there are any, to an extension, a nack or a release. */
   get unsaved(): { resumeState: object; resumeSequence: number; progressed: boolean } | undefined {
     if (this.#savedSequence === this.#sequence) return undefined;
     return { resumeState: this.state.toJSON(), resumeSequence: this.#sequence, progressed: this.state.hasProgressed };
+  }
+
+  /** Replaces the whole state in the fields of a nack or a release with its changes, if the cluster accepts that. */
+  asPatch({ resumeState, ...fields }: Record<string, unknown>): Record<string, unknown> | undefined {
+    if (!resumeState || !this.#saved || !this.#keeper.patchesAcrossLeases) return undefined;
+    const state = resumeState instanceof ResumeState ? resumeState : this.state;
+    return { ...fields, ...this.#patchFields(this.#saved, state.snapshot()) };
   }
 
   /** A sequence above that of every write so far. */
@@ -95,12 +105,16 @@ export class StateWriter {
     throw outcomeAction(result) === "failJob" ? new PermanentError(message) : new Error(message);
   }
 
+  /** A patch without a base extends the leased state. */
+  #patchFields(saved: Snapshot, snapshot: Snapshot): object {
+    return { resumePatch: patchBetween(saved, snapshot), resumeBase: this.#savedSequence || undefined };
+  }
+
   /** Sends only the changes. Returns whether the whole state must follow, because the cluster has not applied them. */
   async #patch(saved: Snapshot): Promise<boolean> {
     const [snapshot, resumeSequence] = [this.state.snapshot(), this.#sequence];
-    const resumePatch = patchBetween(saved, snapshot);
     const progressed = this.state.hasProgressed;
-    const result = await this.#keeper.store({ resumePatch, resumeBase: this.#savedSequence, resumeSequence, progressed });
+    const result = await this.#keeper.store({ ...this.#patchFields(saved, snapshot), resumeSequence, progressed });
     if (!result) return false;
     if ((result.resumeSequence ?? 0) < resumeSequence) return true;
     [this.#saved, this.#savedSequence] = [snapshot, resumeSequence];

@@ -8,6 +8,7 @@ namespace RaftQueue.Server.Tests.Rules;
 public sealed class Version4Tests
 {
     private const string Ack = "{'acks':[{'token':'TOKEN','unlessCancelled':true}]}";
+    private const string Patch = "'token':'TOKEN','resumePatch':[],'resumeSequence':2";
 
     [Theory]
     [InlineData("PUT /v1/queues/q", "{'onDead':'hold'}", "onDead")]
@@ -27,6 +28,9 @@ public sealed class Version4Tests
     [InlineData("POST /v1/queues/q/jobs", "{'jobs':[{'deduplicationKey':'row'}]}", "deduplicationKey")]
     [InlineData("POST /v1/leases/ack", Ack, "unlessCancelled")]
     [InlineData("POST /v1/leases", $"{{'queues':['q'],'finish':{Ack}}}", "unlessCancelled")]
+    [InlineData("POST /v1/leases/nack", $"{{'nacks':[{{{Patch},'resumeBase':1}}]}}", "resumePatch")]
+    [InlineData("POST /v1/leases/release", $"{{'releases':[{{{Patch},'resumeBase':1}}]}}", "resumePatch")]
+    [InlineData("POST /v1/leases/extend", $"{{'extends':[{{{Patch},'leaseMs':1000}}]}}", "resumePatch")]
     public Task ANewInputNeedsTheUpgrade(string request, string? body, string name) =>
         RunAsync(node =>
         {
@@ -66,7 +70,10 @@ public sealed class Version4Tests
             node.Ok("PUT /v1/queues/q", settings);
             node.Ok("PATCH /v1/queues/q", "{'onDead':null}");
             node.Enqueue("q");
-            node.Accepted("ack", node.Lease("q"), "'unlessCancelled':false");
+            node.Accepted("release", node.Lease("q"), "'resumeState':{}");
+            JsonNode job = node.Lease("q")!;
+            Assert.Null(job["lease"]!["acceptsPatches"]);
+            node.Accepted("ack", job, "'unlessCancelled':false");
         });
 
     [Theory]

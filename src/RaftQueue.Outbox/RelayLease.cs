@@ -64,6 +64,7 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
             if (_checks == earlierChecks)
             {
                 Interlocked.Increment(ref _checks);
+                _isKept = false; // If the query fails, the callers that share it must not see an earlier result.
                 _isKept = await CheckAsync(cancellationToken).ConfigureAwait(false);
             }
 

@@ -22,12 +22,7 @@ internal sealed partial class RecurringJobs
         bool created = slot == 0;
         if (CheckWrite(slot, command.Condition) is not ResultCode.Ok and var refused)
             return refused;
-        if (
-            !created
-            && _schedules.Load(slot) is var stored
-            && Revives(stored, command.Spec)
-            && !stored.CanSkipFrom(stored.EndAtMs)
-        )
+        if (!created && _schedules.Load(slot) is var old && Revives(old, command.Spec) && !old.CanSkipFrom(old.EndAtMs))
             return ResultCode.ScheduleIsBehind;
         if (!created && !command.Envelope.Claim.IsNone && TryMove(slot, command))
             return ResultCode.Ok;

@@ -27,14 +27,14 @@ internal static class EnqueueEndpoint
         if (context.ReadQueue(out byte[] queue) is { } nameError)
             return nameError;
         ReadOnlyMemory<byte> trace = TraceParent(context.Http.Request);
-        ShardId shard = QueueName.ShardOf(queue, context.Server.Node.Shards.Count);
+        JobsService jobs = context.Services.Jobs;
         var request = new EnqueueRequest(context.Server.Limits, context.Scratch, queue, key, trace)
         {
             Outbox = new OutboxKeys(
                 context.Caller,
                 context.Http.Request.Path.Value ?? "",
                 key is null ? null : context.Http.Request.Headers[IdempotencyKey.HeaderName][0],
-                new VersionGates(context.Server.Node.ClusterVersionOf(shard)).HasDeduplicationKeys
+                jobs.StoresDeduplicationKeys(context.Caller, queue)
             ),
         };
         if (context.Parse(request) is { } invalid)
@@ -45,7 +45,7 @@ internal static class EnqueueEndpoint
                 context,
                 VersionGates.SafeDefaultsVersion,
                 "The field deduplicationKey",
-                shard
+                QueueName.ShardOf(queue, context.Server.Shards)
             )
                 is { } tooOld
         )
@@ -55,7 +55,6 @@ internal static class EnqueueEndpoint
 
         // A request that waits on a full queue keeps its body in memory. If there is no capacity for the body, the request does
         // not wait.
-        JobsService jobs = context.Services.Jobs;
         if (jobs.WaitsWhenFull(context.Caller, queue) && !context.TryRetainBody())
             waitMs = 0;
         ValueTask<EnqueueOutcome> sent = jobs.EnqueueAsync(context.Caller, request.Jobs, waitMs, context.Http.RequestAborted);

@@ -103,12 +103,7 @@ internal static partial class CommandText
                 return model.PutLimit(Text(limit.Name), limit.Limit, KeyOf(limit.Envelope), limit.Envelope.Claim);
             case CommandType.ClaimName or CommandType.MovedSchedule or CommandType.LimitChanged:
                 return OnName(model, type, frame.Body);
-            case CommandType.PutSchedule
-            or CommandType.DeleteSchedule
-            or CommandType.PauseSchedule
-            or CommandType.ResumeSchedule
-            or CommandType.RunSchedule
-            or CommandType.BackfillSchedule:
+            case (>= CommandType.PutSchedule and <= CommandType.RunSchedule) or CommandType.BackfillSchedule:
                 return OnSchedule(model, type, frame.Body);
             case CommandType.DeadLetter
             or CommandType.MovedJob

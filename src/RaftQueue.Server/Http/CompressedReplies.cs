@@ -52,11 +52,16 @@ internal static class CompressedReplies
         response.Headers.Append(HeaderNames.Vary, HeaderNames.AcceptEncoding);
         if (json.Length < MinBytes || !AcceptsGzip(context.Http.Request))
             return SendAsync(response, json.ToArray());
+        response.Headers.ContentEncoding = Gzip;
+        return SendAsync(response, Compress(json));
+    }
+
+    private static byte[] Compress(ReadOnlySpan<byte> json)
+    {
         using var compressed = new MemoryStream();
         using (var gzip = new GZipStream(compressed, Options, leaveOpen: true))
             gzip.Write(json);
-        response.Headers.ContentEncoding = Gzip;
-        return SendAsync(response, compressed.ToArray());
+        return compressed.ToArray();
     }
 
     private static bool AcceptsGzip(HttpRequest request) =>

@@ -119,7 +119,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
             static (ReplyWriter reply, scoped ref MessagePackReader body) =>
             {
                 reply.BeginObject();
-                bool isRead = JobReplies.TryWriteGrants(reply, default, ref body);
+                bool isRead = JobReplies.TryWriteGrants(reply, default, new VersionGates(ClusterVersions.Newest), ref body);
                 reply.EndObject();
                 return isRead;
             }

@@ -100,9 +100,19 @@ public static class GroupChecker
         );
 
     private static bool ReturnsAheadOf(RunRecord record, Operation batch, Grant member, Operation call, Grant grant) =>
-        grant.Job.Sequence < member.Job.Sequence
+        WasEnqueuedBeforeDue(record, grant.Job.Key(), member)
         && batch.Grants.Count(other => (other.Queue, other.Group) == (member.Queue, member.Group)) > 1
         && record.MayKeepItsPlace(grant.Job.Key(), call);
+
+    /// <summary>A delayed job takes its place in the group when it becomes due, behind the jobs enqueued until then.</summary>
+    private static bool WasEnqueuedBeforeDue(RunRecord record, JobId job, Grant member) =>
+        job.Sequence < member.Job.Sequence
+        || (
+            member.Attempt == 1
+            && record
+                .EnqueuesByJob[job]
+                .Any(pair => pair.Requested.Created && record.StampOf(job, pair.Call.Index) < member.RunAtMs)
+        );
 
     /// <summary>Returns each lease of the job with the log index up to which the job was definitely unfinished.</summary>
     internal static IEnumerable<(Operation Call, Grant Grant, long End)> InProgressSpans(

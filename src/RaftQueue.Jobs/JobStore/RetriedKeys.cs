@@ -43,7 +43,8 @@ internal sealed class RetriedKeys(ShardState state, KeyLines lines, CurrentJobs 
         return ResultCode.Ok;
     }
 
-    public bool HasStartedSuccessor(in JobRecord job) => HasStarted(lines.SuccessorOf(job));
+    /// <summary>An external job is in no line, so a later job with its key is no version of it.</summary>
+    public bool HasStartedSuccessor(in JobRecord job) => !_jobs.Rare(job).IsExternal && HasStarted(lines.SuccessorOf(job));
 
     private bool HasStarted(JobId? job) => job is { } id && _jobs.Load(id.Slot).Has(JobFlags.Started);
 

@@ -102,7 +102,7 @@ class ScheduleTests(Case):
             (ValueError, client.delete_schedule(self.name, if_match="")),
             (ValueError, client.delete_schedule(self.name, if_match='a", "b')),
             (TypeError, self.put(client=client, if_match="*", create_only=True)),
-            (TypeError, client.update_schedule(schedule, payload=1)),
+            (TypeError, client.update_schedule(schedule, priority=1)),
         ]:
             with self.assertRaises(error):
                 await call

@@ -244,10 +244,10 @@ class LeaseKeeper:
         if verb != "release" and (logs := self._job._logs.batch(final=True)):
             item["logs"] = logs
         take_turn, self.take_turn = self.take_turn, None
-        if take_turn and (result := await take_turn(verb, item)):
-            return result
-        if with_lease_request and (result := await self._api.carry(verb, item)):
-            return result
+        if take_turn and (taken := await take_turn(verb, item)):
+            return taken
+        if with_lease_request and (carried := await self._api.carry(verb, item)):
+            return carried
         failures = 0
         while True:
             try:

@@ -111,7 +111,7 @@ class Schedules(Requests):
         spec = {field: schedule.raw.get(field) for field in ("queue", "job", *(field for field, _ in _SETTINGS.values()))}
         settings: Json = dict(changes)
         if "payload" in settings:
-            job = {name: value for name, value in spec["job"].items() if name not in ("payload", "payloadBase64")}
+            job = {name: value for name, value in schedule.raw["job"].items() if name not in ("payload", "payloadBase64")}
             spec["job"] = job | replacement_json(settings.pop("payload"))
         spec |= convert_fields(settings, {**_SETTINGS, "queue": ("queue", None)}, "schedule setting")
         return await self._put_schedule(schedule.name, spec, _if_match(schedule.etag))

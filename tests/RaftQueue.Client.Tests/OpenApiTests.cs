@@ -61,6 +61,8 @@ public sealed class OpenApiTests
         // The client always enqueues in batches, whose results have these fields.
         "JobHead.duplicate",
         "JobHead.replaced",
+        // Only the outbox relay sends it.
+        "JobSpec.deduplicationKey",
         // The status comes from HTTP, and the type only repeats the code.
         "Problem.status",
         "Problem.type",

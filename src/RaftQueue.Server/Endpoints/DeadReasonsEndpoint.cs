@@ -59,7 +59,7 @@ internal static class DeadReasonsEndpoint
                 ["reasons"] = counted.Reasons.ToJsonArray(static reason => new JsonObject
                 {
                     ["error"] = reason.Error.Length > 0 ? reason.Error : null,
-                    ["reason"] = reason.Error.Length > 0 ? null : reason.Reason.Text(),
+                    ["reason"] = reason.Error.Length > 0 || reason.Reason == JobReason.None ? null : reason.Reason.Text(),
                     ["count"] = reason.Count,
                     ["lastAt"] = JsonReply.Time(reason.LastAtMs),
                     ["lastJob"] = $"{reason.LastJob}",

@@ -30,6 +30,16 @@ public sealed class ModelTests
             .Check(Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(120)));
     }
 
+    /// <summary>The steps reject an event, retry it, supersede it, and reject it again with the same error.</summary>
+    [Fact]
+    public void RejectingASupersededEventIsNoRepeat() =>
+        ModelRun.Check(
+            [new(33, 0, false, 1821584164), new(43, 0, false, 270816363), new(33, 0, false, 38008264)],
+            localPages: 0,
+            followerPages: 16,
+            checkReads: true
+        );
+
     /// <summary>
     /// Shrinks by removing ranges of steps, then single steps, and then by shortening the delays between steps.
     /// </summary>

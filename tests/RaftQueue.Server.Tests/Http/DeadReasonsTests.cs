@@ -65,6 +65,14 @@ public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    public async Task AJobThatWasEnqueuedDeadHasNoReason()
+    {
+        await node.Http.PostAsync("/v1/queues/imported/jobs", """{"state":"dead"}""");
+        JsonNode reasons = (await node.Http.GetReplyAsync("/v1/queues/imported/dead/reasons")).Json["reasons"]!;
+        Assert.Equal(["count", "lastAt", "lastJob"], Assert.Single(reasons.AsArray())!.AsObject().Select(field => field.Key));
+    }
+
+    [Fact]
     public async Task EachReasonReportsItsMostRecentJob()
     {
         await CreateDeadJobsAsync("last", "mail", "Gone 1", "Gone 2");

@@ -38,7 +38,7 @@ public sealed partial class JobModel
     private static bool WasCompletedWith(ModelJob job, string? result, string? error) =>
         error is null
             ? job is { IsExternal: true, State: JobState.Succeeded } && job.Result == result
-            : job.Reason == JobReason.External && job.Error() == error;
+            : job is { State: JobState.Dead, Reason: JobReason.External } && job.Error() == error;
 
     private void FinishExternal(ModelJob job, string? result, string? error, string? completedBy)
     {

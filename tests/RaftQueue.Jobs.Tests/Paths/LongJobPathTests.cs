@@ -4,7 +4,7 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Paths;
 
-/// <summary>Checks every cell of the table "Long jobs on each path" in docs/reference/long-jobs.md.</summary>
+/// <summary>Checks every cell of the table "Long jobs on each path" in docs/guides/long-jobs.md.</summary>
 public sealed class LongJobPathTests
 {
     public static TheoryData<string, string, string> Cells() => PathTableTests.CellsOf("long-jobs.md", "| event |");

@@ -6,7 +6,7 @@ using RaftQueue.Jobs.Tests.Support;
 namespace RaftQueue.Jobs.Tests.Paths;
 
 /// <summary>
-/// Tests one cell of the table "Long jobs on each path" in docs/reference/long-jobs.md. This class has the paths that are the
+/// Tests one cell of the table "Long jobs on each path" in docs/guides/long-jobs.md. This class has the paths that are the
 /// same for every column, and each column derives from it.
 /// </summary>
 /// <param name="otherShard">The shard of the external job that a job waits for, and of the queue that a copy comes from.</param>

@@ -6,7 +6,7 @@ using RaftQueue.Jobs.Tests.Support;
 namespace RaftQueue.Jobs.Tests.Paths;
 
 /// <summary>
-/// Checks every cell of the table "Quotas on each path" in docs/reference/quotas.md, which is read from that file.
+/// Checks every cell of the table "Quotas on each path" in docs/guides/quotas.md, which is read from that file.
 /// </summary>
 public sealed class QuotaPathTests
 {

@@ -1,4 +1,4 @@
-"""The recipes of docs/reference/long-jobs.md."""
+"""The recipes of docs/guides/waiting.md."""
 
 from datetime import timedelta
 

@@ -1,4 +1,4 @@
-// The recipes of docs/reference/long-jobs.md. Each test begins with the handlers, which are meant to be copied.
+// The recipes of docs/guides/waiting.md. Each test begins with the handlers, which are meant to be copied.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PermanentError } from "raftqueue";

@@ -25,12 +25,3 @@ public sealed class Shop
         return Console.Out.WriteLineAsync(string.Join(", ", _history));
     }
 }
-
-public static class Hotel
-{
-    public static Task<string> BookAsync(string city, string key) => Task.FromResult($"{city}-7");
-
-    public static Task PayAsync(string booking, string key) => throw new PermanentFailureException("No funds");
-
-    public static Task CancelAsync(string booking) => Console.Out.WriteLineAsync($"cancelled {booking}"); // => cancelled Rome-7
-}

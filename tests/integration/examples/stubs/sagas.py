@@ -1,6 +1,3 @@
-import raftqueue
-
-
 class AddressError(Exception):
     pass
 
@@ -31,16 +28,4 @@ class Shop:
         print(", ".join(self._history))
 
 
-class Hotel:
-    def book(self, city: str, key: str) -> str:
-        return f"{city}-7"
-
-    def pay(self, booking: str, key: str) -> None:
-        raise raftqueue.PermanentError("No funds")
-
-    def cancel(self, booking: str) -> None:
-        print("cancelled", booking)  # => cancelled Rome-7
-
-
 shop = Shop()
-hotel = Hotel()

@@ -1,5 +1,3 @@
-import { PermanentError } from "raftqueue";
-
 class AddressError extends Error {}
 
 const shopHistory: string[] = [];
@@ -19,12 +17,4 @@ const shop = {
     record(isRetry ? "address unknown" : "carrier unavailable");
     throw isRetry ? new AddressError() : new Error("The carrier is unavailable.");
   },
-};
-
-const hotel = {
-  book: async (city: string, _key: string) => `${city}-7`,
-  async pay(_booking: string, _key: string) {
-    throw new PermanentError("No funds");
-  },
-  cancel: async (booking: string) => console.log("cancelled", booking), // => cancelled Rome-7
 };

@@ -109,7 +109,7 @@ class FailureTests(Case):
 
         await self.client.put_queue(self.queue, dead_letter_queue=new_name())
         failed, reported = await self.fail_in_every_way(), set()
-        [code] = examples("docs/guides/final-failures.md")
+        [code] = examples("docs/guides/dead-jobs.md")
         listener = await self.python("-u", "-c", code.replace("300", "60").replace("mail", self.queue), stdout=PIPE)
         await expect_all()
         failed |= await self.fail_in_every_way()

@@ -5,17 +5,17 @@ public sealed class ExemptionTests
 {
     private static readonly string[] Page = Read("jepsen-style-tests/EXEMPTIONS.md").Split('\n');
 
-    /// <summary>The pages in docs/reference that a row may quote.</summary>
+    /// <summary>The pages in docs that a row may quote.</summary>
     private static readonly string[] QuotedPages =
     [
-        "consistency.md",
-        "shards.md",
-        "cluster/corruption.md",
-        "cluster/lifecycle.md",
-        "cluster/overload.md",
-        "jobs/groups.md",
-        "jobs/limits.md",
-        "jobs/paths.md",
+        "reference/consistency.md",
+        "reference/shards.md",
+        "reference/cluster/corruption.md",
+        "reference/cluster/lifecycle.md",
+        "reference/cluster/overload.md",
+        "guides/groups.md",
+        "guides/limits.md",
+        "reference/jobs/paths.md",
     ];
 
     [Fact]
@@ -33,8 +33,8 @@ public sealed class ExemptionTests
     [Fact]
     public void EveryRowQuotesTheGuarantees()
     {
-        string longJobs = Read("docs/reference/long-jobs.md").Split("\n## Guarantees\n")[1];
-        string guarantees = string.Concat(QuotedPages.Select(page => Read($"docs/reference/{page}"))) + longJobs;
+        string longJobs = Read("docs/guides/long-jobs.md").Split("\n## Guarantees\n")[1];
+        string guarantees = string.Concat(QuotedPages.Select(page => Read($"docs/{page}"))) + longJobs;
         IEnumerable<string> cells = Page.Where(line => line.StartsWith('|')).Select(row => row.Split('|')[^2].Trim());
         foreach (string cell in cells.Where(cell => cell is not ("Guarantee" or "---")))
         {

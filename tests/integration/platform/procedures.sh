@@ -1,5 +1,5 @@
-# Sourced by run.sh, whose cluster and functions it uses. Checks "Restore one queue" and the answers to the security questions.
-questions=operations/security-questions.md
+# Sourced by run.sh, whose cluster and functions it uses. Checks "Restore one queue" and the procedures of the security guide.
+security=guides/security.md
 
 block() { # block GUIDE HEADING NUMBER: prints that fenced block of the section
   section "$1" "$2" | awk -v wanted="$3" '/^```/ { fences++; next } fences == 2 * wanted - 1'
@@ -59,7 +59,7 @@ check_client_certificates() {
   local nginx_url="https://queue.example.org:$((port + 7))"
   local certificate=(--cert clients/node1/node.crt --key clients/node1/node.key)
   runs "raftqueue init app.example.org --dir clients; cp clients/ca/ca.crt nginx/client-ca.crt" || abort "a CA is created"
-  fenced "$questions" "Can clients authenticate with certificates?" | sed 's#/etc/nginx/##' >nginx/verify.conf
+  fenced "$security" "Client certificates" | sed 's#/etc/nginx/##' >nginx/verify.conf
   sed "s/:$((port + 2)) ssl;/:$((port + 7)) ssl; include verify.conf;/; s/nginx.pid/mutual.pid/" nginx/nginx.conf \
     >nginx/mutual.conf
   start nginx debian/usr/sbin/nginx -p "$scratch/nginx" -c mutual.conf -e stderr
@@ -84,7 +84,7 @@ check_ca_change() {
   local step
   cp "$RAFTQUEUE_CA" old-ca.crt
   for step in 1 2 3; do
-    check "guide: change the CA, step $step" runs "$(block "$questions" "How do I change the certificate authority?" "$step")"
+    check "guide: change the CA, step $step" runs "$(block "$security" "Change the certificate authority" "$step")"
     check "the cluster accepts jobs while its nodes restart" restart_nodes
   done
   check "the old CA no longer verifies a node" fails_with certificate request 127.0.0.1 old-ca.crt "https://127.0.0.1:$port"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the guides' instructions for the programs around a cluster, with three nodes from `raftqueue init`: nginx as a load
 # balancer, encrypted off-site backups with rclone, and Python's verification of the security guide's certificates.
-# Also restores one queue, and checks the answers in docs/operations/security-questions.md.
+# Also restores one queue, and checks the procedures in docs/guides/security.md.
 #
 # Usage: run.sh. Needs micromamba, curl, python3 and openssl, and unpacks Debian's nginx. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1

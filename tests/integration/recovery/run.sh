@@ -155,7 +155,7 @@ restores_backup() {
 has_marker() { grep -rlaF ERASE-ME "$@" >"$output"; } # has_marker PATH…
 
 erases_data() {
-  local id page=security-questions.md
+  local id page=../guides/security.md
   passes 1 personal_data && raftqueue backup "$scratch/before.rq" >"$output" 2>&1 && has_marker "$scratch/before.rq" &&
     follow "$page" "1. Delete the jobs" 1 && RAFTQUEUE_TOKEN="" no_proxy='*' follow "$page" "2. Write four checkpoints" 1 || return 1
   for id in 1 2 3; do

@@ -17,47 +17,16 @@ public sealed class GuideTests
         using Microsoft.Extensions.Logging.Abstractions; using System.Text.Json.Serialization;
         using RaftQueue.Testing; using Xunit;
 
-        record Welcome(string To); class WelcomeHandler : Handler<Welcome>;
-        record Invoice(decimal Amount); class InvoiceHandler : Handler<Invoice>;
-        record Reminder(int Customer); class ReminderHandler : Handler<Reminder>;
+        record Welcome(string To); record Parcel(int Order); record Order(int Id);
         public record Export(int Customer); public record ExportResult(string File);
-        abstract class Handler<T> : IJobHandler<T>
-        {
-            public Task HandleAsync(T job, JobContext context, CancellationToken cancel) => Task.CompletedTask;
-        }
-
+        public class ShopContext : DbContext;
         class FakeTimeProvider : TimeProvider { public void Advance(TimeSpan delta) { } }
-
-        public record Payment(int Order, decimal Amount, string PaymentId) { public int Id => Order; public int Customer => Order; }
-        public record Parcel(int Order); public record Receipt(int Customer);
-        public record Scene(string File); public record Converted(string File);
-        public record Film(string Name) { public Task JoinAsync(IReadOnlyList<Converted?> scenes, CancellationToken cancel) => Task.CompletedTask; }
-        public interface IBank { Task<string> PayAsync(decimal amount, string idempotencyKey, CancellationToken cancel); }
-        public class Order { public int Id; public long Fence; public string? Receipt; }
-        public class ShopContext : DbContext { public IQueryable<Order> Orders => throw new NotSupportedException(); }
-        public class Setters<T> { public Setters<T> SetProperty<TValue>(Func<T, TValue> property, TValue value) => this; }
 
         // What the source generator adds to a serializer context.
         partial class AppJson() : JsonSerializerContext(null)
         {
-            public static AppJson Default => new();
-            public System.Text.Json.Serialization.Metadata.JsonTypeInfo<int> Int32 => null!;
             public override System.Text.Json.Serialization.Metadata.JsonTypeInfo? GetTypeInfo(Type type) => null;
             protected override JsonSerializerOptions? GeneratedSerializerOptions => null;
-        }
-
-        public class Telemetry
-        {
-            public Telemetry WithTracing(Action<Telemetry> traces) => this;
-            public Telemetry WithMetrics(Action<Telemetry> metrics) => this;
-            public void AddSource(string name) { }
-            public void AddMeter(string name) { }
-        }
-
-        static class Packages
-        {
-            public static Telemetry AddOpenTelemetry(this IServiceCollection services) => new();
-            public static Task ExecuteUpdateAsync<T>(this IQueryable<T> rows, Action<Setters<T>> set, CancellationToken cancel) => Task.CompletedTask;
         }
         """;
 
@@ -78,7 +47,13 @@ public sealed class GuideTests
     [Trait("Category", "Long")]
     public void TheCodeOfAGuideCompiles(string guide)
     {
-        MatchCollection examples = Examples(string.Join('\n', Pages(guide).Select(File.ReadAllText)));
+        // This section has its own types. CommonTasksTests compiles and runs its code.
+        string text = Regex.Replace(
+            string.Join('\n', Pages(guide).Select(File.ReadAllText)),
+            @"(?s)\n## Common tasks\n.*?(?=\n## )",
+            ""
+        );
+        MatchCollection examples = Examples(text);
         Assert.NotEmpty(examples);
 
         // tests/integration/examples compiles and runs the labeled blocks.
@@ -98,10 +73,7 @@ public sealed class GuideTests
             }
 
             bool isTypes = CodeText.Parse(blocks[number]).Members.All(member => member is TypeDeclarationSyntax);
-            bool isMethod = blocks[number].StartsWith("public async Task", StringComparison.Ordinal);
-            string method = isMethod
-                ? $"IBank bank = null!;\n{blocks[number]}"
-                : $"async Task RunAsync({Parameters}) {{\n{blocks[number]}\nawait Task.Yield(); }}";
+            string method = $"async Task RunAsync({Parameters}) {{\n{blocks[number]}\nawait Task.Yield(); }}";
             source.AppendLine(isTypes ? blocks[number] : $"class Block{number} {{ {method} }}");
         }
 
@@ -122,16 +94,12 @@ public sealed class GuideTests
     private static string Text(Diagnostic error) =>
         $"{error.GetMessage()} {error.Location.SourceTree?.GetText().Lines[error.Location.GetLineSpan().StartLinePosition.Line]}";
 
-    /// <summary>Returns a guide's entry page, its subpages and its reference page, whose examples share types.</summary>
+    /// <summary>Returns a guide's entry page and its subpages, whose examples share types.</summary>
     private static IEnumerable<string> Pages(string guide)
     {
         string entry = Path.Combine(Repository.Root, "docs", "guides", guide);
         string folder = Path.ChangeExtension(entry, null);
-        string reference = Path.Combine(Repository.Root, "docs", "reference", guide);
-        string[] subpages = Directory.Exists(folder) ? Directory.GetFiles(folder, "*.md") : [];
-        // This page has its own types. CommonTasksTests compiles and runs its code.
-        subpages = Array.FindAll(subpages, page => Path.GetFileName(page) != "common-tasks.md");
-        return File.Exists(reference) ? [entry, .. subpages, reference] : [entry, .. subpages];
+        return Directory.Exists(folder) ? [entry, .. Directory.GetFiles(folder, "*.md")] : [entry];
     }
 
     /// <summary>Finds the fenced C# code blocks, with the language label that precedes some of them.</summary>

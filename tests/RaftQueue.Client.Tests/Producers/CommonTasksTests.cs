@@ -4,14 +4,15 @@ using NSubstitute;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>Runs the code of docs/guides/csharp/common-tasks.md.</summary>
+/// <summary>Runs the code of "Common tasks" in docs/guides/csharp.md.</summary>
 public sealed class CommonTasksTests
 {
     [Fact]
-    public void ThisFileContainsEveryExampleOfTheGuide()
+    public void ThisFileContainsEveryExampleOfTheSection()
     {
         string source = ReadWithoutWhitespace("CommonTasksTests.cs");
-        string[] examples = ReadWithoutWhitespace("common-tasks.md").Split("```csharp")[1..];
+        string section = ReadWithoutWhitespace("csharp.md").Split("##Commontasks")[1].Split("##")[0];
+        string[] examples = section.Split("```csharp")[1..];
         Assert.NotEmpty(examples);
         Assert.All(examples, example => Assert.Contains(example.Split("```")[0], source, StringComparison.Ordinal));
     }
@@ -30,22 +31,12 @@ public sealed class CommonTasksTests
         var queue = provider.GetRequiredService<TestQueue>();
         CancellationToken cancellationToken = CancellationToken.None;
 
-        // Now
         await jobs.EnqueueAsync(new Mail("ada"), cancellationToken);
-
-        // After a delay
         EnqueuedJob reminder = await jobs.EnqueueAsync(new Mail("bob"), new() { Delay = TimeSpan.FromHours(1) });
-
-        // Unless an unfinished job has this key
         await jobs.EnqueueAsync(new Mail("cy"), new() { Unique = new("welcome:cy") });
-
-        // Many at once
         await jobs.EnqueueManyAsync([new Mail("di"), new Mail("ed")]);
-
-        // Every day at 08:00 UTC
         await jobs.PutScheduleAsync("digest:flo", new Mail("flo"), "0 8 * * *");
 
-        // After another job has succeeded
         EnqueuedJob booking = await jobs.EnqueueAsync(new Book("gus"));
         await jobs.ContinueWithAsync(booking.Id, new Mail("gus"));
 

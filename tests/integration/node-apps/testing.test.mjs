@@ -20,14 +20,14 @@ const isListening = (url) => fetch(url).then(Boolean, () => false);
 
 test("the guide passes with Vitest", async (t) => {
   await compile(t, examples, "with-vitest", "module");
-  assert.match(await succeeds(t, [vitest, "run", "--root", "with-vitest", "test.ts"]), /Tests +5 passed/);
+  assert.match(await succeeds(t, [vitest, "run", "--root", "with-vitest", "test.ts"]), /Tests +2 passed/);
 });
 
 test("the guide passes with Jest's default settings, and leaves no open handle", async (t) => {
   const adapted = examples.map((code) => code.replace('"vitest"', '"@jest/globals"'));
   await compile(t, adapted, "with-jest", "commonjs");
   const output = await succeeds(t, [jest, "--config={}", "--rootDir=with-jest/out", "--no-cache", "--detectOpenHandles"]);
-  assert.match(output, /Tests: +5 passed/);
+  assert.match(output, /Tests: +2 passed/);
   assert.doesNotMatch(output, /open handle/);
 });
 

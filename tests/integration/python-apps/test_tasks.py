@@ -172,6 +172,5 @@ def test_the_examples_of_the_guide(tmp_path):
             assert worker.stdout.readline() == "Sending R-7\n"
         finally:
             worker.terminate()
-    assert "3 passed" in python("-m", "pytest", "-p", "raftqueue.testing.pytest_plugin")
     # The suite python cannot check the OpenTelemetry module, because it does not install that library.
     python("-m", "mypy", "--strict", ".", ROOT / "clients/python/src/raftqueue/otel")

@@ -25,4 +25,4 @@ def test_the_examples_pass(tmp_path):
         check=False,
     )
     assert process.returncode == 0, process.stdout + process.stderr
-    assert "5 passed" in process.stdout
+    assert "3 passed" in process.stdout

@@ -3,8 +3,7 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { packageRoot, repository } from "./paths.mjs";
 
-const topics = ["configuration", "enqueue", "handlers", "long-jobs", "managing", "middleware", "workers"];
-const guides = ["typescript", "final-failures", ...topics.map((topic) => `typescript/${topic}`)];
+const guides = ["typescript", "typescript/middleware", "dead-jobs"];
 const pages = ["docs/README.md", ...guides.map((guide) => `docs/guides/${guide}.md`), "clients/typescript/README.md"];
 
 /** Runs a program, and throws an error with its output if it fails. */

@@ -8,6 +8,8 @@ public sealed record Charge(int Customer);
 public interface IBank
 {
     Task ChargeAsync(int customer, string idempotencyKey, CancellationToken cancellationToken);
+
+    Task SaveCardAsync(int customer, Card card, CancellationToken cancellationToken);
 }
 
 public sealed class ChargeHandler(IBank bank) : IJobHandler<Charge>

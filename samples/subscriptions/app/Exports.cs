@@ -2,7 +2,7 @@ using RaftQueue.Client;
 
 namespace Subscriptions;
 
-[JobOptions(Queue = "exports", MaxAttempts = 5)]
+[JobOptions(Queue = "exports", MaxAttempts = 5, KeepSeconds = 86_400)]
 public sealed record Export(int Customer);
 
 public sealed record ExportStatus(string State, string? File);
@@ -12,7 +12,8 @@ public static class Exports
     /// <summary>The queue's <c>UniqueBy</c> makes a repeated request return the unfinished export.</summary>
     public static async Task<IResult> StartAsync(int customer, IRaftQueueClient jobs)
     {
-        EnqueuedJob job = await jobs.EnqueueAsync(new Export(customer), new() { Tags = [Customers.KeyOf(customer)] });
+        var options = new EnqueueOptions { Tags = [Customers.KeyOf(customer)], ExpireAfter = TimeSpan.FromHours(1) };
+        EnqueuedJob job = await jobs.EnqueueAsync(new Export(customer), options);
         return Results.Accepted($"/customers/{customer}/exports/{job.Id}");
     }
 

@@ -1,9 +1,11 @@
+using System.Net;
 using RaftQueue.Client;
 
 namespace Subscriptions;
 
+[JobType("webhook")]
 [JobOptions(Queue = "webhooks")]
-public sealed record Webhook(int Customer, string Event, string Subject);
+public sealed record Webhook(int Customer, string Event, string Subject, int ApiVersion = 1);
 
 public interface IWebhookSender
 {
@@ -32,6 +34,15 @@ public static class Webhooks
 
 public sealed class WebhookHandler(IWebhookSender sender) : IJobHandler<Webhook>
 {
-    public Task HandleAsync(Webhook job, JobContext context, CancellationToken cancellationToken) =>
-        sender.SendAsync(job, cancellationToken);
+    public async Task HandleAsync(Webhook job, JobContext context, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await sender.SendAsync(job, cancellationToken);
+        }
+        catch (HttpRequestException error) when (error.StatusCode == HttpStatusCode.Gone)
+        {
+            throw new PermanentFailureException("The customer has removed the endpoint.");
+        }
+    }
 }

@@ -44,6 +44,14 @@ public sealed class BillingTests : ServiceTest
     }
 
     [Fact]
+    public async Task ALateRevenueReportIsNamedAfterItsOccurrence()
+    {
+        // It is now 03:00 in Berlin on 2 February, so the last occurrence was on the day before.
+        await RunAfterAsync(TimeSpan.FromHours(42));
+        Assert.Equal("revenue-2030-02-01.csv", Assert.Single(Queue.Jobs).Result?.To<string>());
+    }
+
+    [Fact]
     public async Task AMissingOrUnknownTimeZoneIsRejected()
     {
         Assert.Equal(HttpStatusCode.BadRequest, (await SignUpAsync(1, timeZone: null)).StatusCode);

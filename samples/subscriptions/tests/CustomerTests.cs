@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json;
 using RaftQueue.Client;
 using Xunit;
 
@@ -40,6 +41,33 @@ public sealed class CustomerTests : ServiceTest
     }
 
     [Fact]
+    public async Task AWebhookToARemovedEndpointIsNotRetried()
+    {
+        Fails = _ => true;
+        FailureStatus = HttpStatusCode.Gone;
+        await SignUpAsync(1);
+        await Queue.RunDueJobsAsync();
+        Assert.Equal(JobState.Dead, Queue.Jobs.Single(job => job.Queue == "webhooks").State);
+    }
+
+    [Fact]
+    public async Task AWebhookOfThePreviousDeploymentIsStillDelivered()
+    {
+        JsonElement stored = JsonElement.Parse("""{"customer":1,"event":"invoice.paid","subject":"1-2029"}""");
+        await Queue.Client.EnqueueAsync("webhooks", stored, new() { Type = "webhook" });
+        await Queue.RunDueJobsAsync();
+        Assert.Equal([new Webhook(1, "invoice.paid", "1-2029", ApiVersion: 1)], Delivered);
+    }
+
+    [Fact]
+    public async Task AnExportThatCannotStartWithinAnHourExpires()
+    {
+        string url = await StartExportAsync(1);
+        await RunAfterAsync(TimeSpan.FromMinutes(61));
+        Assert.Equal(new("Dead", File: null), await Http.GetFromJsonAsync<ExportStatus>(url));
+    }
+
+    [Fact]
     public async Task AnExportHasOneStatusUrlForItsCustomer()
     {
         string url = await StartExportAsync(1);
@@ -65,12 +93,14 @@ public sealed class CustomerTests : ServiceTest
 
         await Http.DeleteAsync("/customers/1");
         Fails = _ => false;
-        await RunAfterAsync(TimeSpan.FromDays(365));
+        await Queue.RunDueJobsAsync();
         Assert.Equal(
             ["webhooks", "billing", "exports"],
             Queue.Jobs.Where(job => job.State == JobState.Cancelled).Select(job => job.Queue),
             StringComparer.Ordinal
         );
+
+        await RunAfterAsync(TimeSpan.FromDays(365));
         Assert.Equal(["1-20300131-080000"], Invoices);
         Assert.Equal(2, Assert.Single(Delivered).Customer);
     }

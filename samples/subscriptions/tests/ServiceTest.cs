@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Mvc.Testing;
 using Microsoft.AspNetCore.TestHost;
@@ -8,8 +9,8 @@ using RaftQueue.Testing;
 
 namespace Subscriptions.Tests;
 
-/// <summary>Starts the service for each test, with its own queue and clock, and acts as its bank and customers.</summary>
-public abstract class ServiceTest : IBank, IWebhookSender, IDisposable
+/// <summary>Starts the service for each test, with its own queue and clock, and acts as its bank, mailer and customers.</summary>
+public abstract class ServiceTest : IBank, IMailer, IWebhookSender, IDisposable
 {
     private readonly WebApplicationFactory<Program> _factory = new();
 
@@ -21,6 +22,7 @@ public abstract class ServiceTest : IBank, IWebhookSender, IDisposable
                     services
                         .AddSingleton<TimeProvider>(Clock)
                         .AddSingleton<IBank>(this)
+                        .AddSingleton<IMailer>(this)
                         .AddSingleton<IWebhookSender>(this)
                         .AddTestQueue()
                 )
@@ -41,8 +43,14 @@ public abstract class ServiceTest : IBank, IWebhookSender, IDisposable
 
     protected List<Webhook> Delivered { get; } = [];
 
+    protected List<string> Mails { get; } = [];
+
+    protected bool RejectsCards { get; set; }
+
     /// <summary>Selects the webhooks that their receiver rejects.</summary>
     protected Predicate<Webhook> Fails { get; set; } = _ => false;
+
+    protected HttpStatusCode FailureStatus { get; set; } = HttpStatusCode.ServiceUnavailable;
 
     public void Dispose()
     {
@@ -56,10 +64,19 @@ public abstract class ServiceTest : IBank, IWebhookSender, IDisposable
         return Task.CompletedTask;
     }
 
+    public Task SaveCardAsync(int customer, Card card, CancellationToken cancellationToken) =>
+        RejectsCards ? throw new HttpRequestException("The bank rejected the card.") : Task.CompletedTask;
+
+    public Task SendAsync(int customer, string template, CancellationToken cancellationToken)
+    {
+        Mails.Add(template);
+        return Task.CompletedTask;
+    }
+
     public Task SendAsync(Webhook webhook, CancellationToken cancellationToken)
     {
         if (Fails(webhook))
-            throw new HttpRequestException("The customer's server is down.");
+            throw new HttpRequestException("The customer's server failed.", inner: null, FailureStatus);
         Delivered.Add(webhook);
         return Task.CompletedTask;
     }

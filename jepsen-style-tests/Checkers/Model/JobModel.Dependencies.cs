@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>How jobs are linked to their dependencies, within and across shards (docs/reference/workflows.md).</summary>
+/// <summary>How jobs are linked to their dependencies, within and across shards (docs/guides/workflows.md).</summary>
 public sealed partial class JobModel
 {
     private readonly Dictionary<ulong, ModelDependency> _dependencies = [];

@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>How the completion, retry or loss of a job affects its dependents (docs/reference/workflows.md).</summary>
+/// <summary>How the completion, retry or loss of a job affects its dependents (docs/guides/workflows.md).</summary>
 public sealed partial class JobModel
 {
     /// <summary>

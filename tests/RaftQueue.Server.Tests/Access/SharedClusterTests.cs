@@ -10,7 +10,7 @@ using RaftQueue.Server.Tests.Support;
 namespace RaftQueue.Server.Tests.Access;
 
 /// <summary>
-/// Team A tries to exhaust the resources that docs/reference/shared-cluster.md lists. After each attempt, team B and the
+/// Team A tries to exhaust the resources that docs/guides/shared-cluster.md lists. After each attempt, team B and the
 /// administrator must still be able to do everything, without a retry.
 /// </summary>
 public sealed partial class SharedClusterTests

@@ -31,7 +31,7 @@ public static class IdempotencyChecker
             CheckKey(
                 record,
                 key.Key.Shard,
-                [.. key.OrderBy(call => call.Index.Value).ThenBy(call => call.Replayed)],
+                [.. key.OrderBy(call => call.Index.Value).ThenBy(call => OrderInEntry(record, call))],
                 open.Contains(key.Key)
             );
         }
@@ -40,6 +40,29 @@ public static class IdempotencyChecker
         DeduplicationChecker.Check(record);
         if (record.Truth is { } truth)
             CheckEmptyRepeats(record, truth);
+    }
+
+    /// <summary>
+    /// A replay follows the original of its entry, unless it returns leases that were active when the entry began. The entry can
+    /// then still end those leases, and grant new ones under the same key.
+    /// </summary>
+    private static int OrderInEntry(RunRecord record, Operation call)
+    {
+        if (!call.Replayed)
+            return 0;
+        return
+            record.Truth is { } log
+            && call.Grants.Count > 0
+            && call.Grants.All(returned =>
+                log.GrantsByJob[returned.Job.Key()]
+                    .Any(grant =>
+                        grant.Fence == returned.Fence
+                        && grant.Index < call.Index
+                        && (grant.EndedBy is null || grant.EndIndex >= call.Index)
+                    )
+            )
+            ? -1
+            : 1;
     }
 
     /// <summary>

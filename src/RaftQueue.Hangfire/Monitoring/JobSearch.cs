@@ -126,6 +126,12 @@ internal sealed class JobSearch(RaftQueueClient client, LocalLeases leases)
     {
         if (_foreignQueues.ContainsKey(queue))
             return false;
+
+        // Finding the newest jobs examines the whole queue, while a page in the order of the states costs only its size.
+        string path = $"v1/jobs?limit={QueueSampleSize}&order=state{new JobFilter { Queue = queue }.ToQuery()}";
+        Page first = await client.Api.PagesAsync(path, CancellationToken.None).FirstAsync().ConfigureAwait(false);
+        if (first.Jobs!.Any(job => StoredJob.PayloadOf(job) is not null))
+            return true;
         List<JobInfo> sample = await ReadAsync(new() { Queue = queue }, newestFirst: true, QueueSampleSize)
             .Take(QueueSampleSize)
             .ToListAsync()

@@ -1,6 +1,3 @@
-using System.Runtime.InteropServices;
-using RaftQueue.MessagePack;
-
 namespace RaftQueue.Jobs;
 
 /// <summary>
@@ -15,15 +12,13 @@ internal sealed class DeadDependents(ShardState state)
     private const int LookupsPerStep = 2_048;
     private const long ScanEnded = long.MaxValue;
 
-    private static readonly ListedJob AfterAllJobs = new(long.MaxValue, ulong.MaxValue, 0);
-
     private readonly Dictionary<QueueState, long> _counts = [];
     private readonly Dictionary<JobId, QueueState> _orphans = [];
 
     /// <summary>The jobs that may have become orphans, or ceased to be, since the last read.</summary>
     private readonly HashSet<JobId> _unchecked = [];
 
-    /// <summary>The continuation of <see cref="JobFinder.Find"/>. The jobs up to this position are counted.</summary>
+    /// <summary>The continuation of <see cref="JobFinder.FindDeadDependents"/>. The jobs up to this position are counted.</summary>
     private long _scanned;
 
     /// <summary>May include deleted queues.</summary>
@@ -86,14 +81,8 @@ internal sealed class DeadDependents(ShardState state)
 
     private void Scan(JobFinder finder)
     {
-        using var found = new PooledBuffer();
-        long next = finder.Find(new JobFilter { States = 1 << (int)JobState.Dead }, default, AfterAllJobs, _scanned, found);
+        long next = finder.FindDeadDependents(_scanned, Add);
         _scanned = next == 0 ? ScanEnded : next;
-        foreach (ListedJob dead in MemoryMarshal.Cast<byte, ListedJob>(found.WrittenSpan))
-        {
-            if (state.Jobs.Load(dead.Slot) is var job && Includes(job))
-                Add(state.Queues.At(job.Queue), IdOf(dead.Slot, job));
-        }
     }
 
     private void Add(QueueState queue, JobId id)

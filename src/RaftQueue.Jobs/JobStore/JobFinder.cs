@@ -101,6 +101,30 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         return ScanSlots(ref search, queue, from: 0);
     }
 
+    /// <summary>
+    /// Like a step of a scan by <see cref="Find"/>, for the jobs that are dead because of a dependency. Its loop evaluates no
+    /// filter, because the first statistics of Hangfire wait for it.
+    /// </summary>
+    public long FindDeadDependents(long from, Action<QueueState, JobId> found)
+    {
+        _pages.BeginStep();
+        long coldReads = _pages.Counters.ColdReads;
+        long last = Math.Min(from + SlotsPerStep, _jobs.HighWater);
+        bool isCold = _pages.PrefetchDepth > 0;
+        for (long slot; (slot = _jobs.Next(from, last)) != 0; from = slot)
+        {
+            if (isCold)
+                readAhead.Search(from, slot, default, queue: null);
+            JobRecord job = _jobs.Load(slot);
+            if (DeadDependents.Includes(job) && !job.Has(JobFlags.Ghost) && _queues.At(job.Queue) is { IsDeleted: false } queue)
+                found(queue, new JobId(job.Sequence, _state.Shard, slot));
+            if (slot % PagesPerStep == 0 && IsSlow(coldReads))
+                return JobLocations.PositionOf(slot);
+        }
+
+        return last < _jobs.HighWater ? last : 0;
+    }
+
     /// <summary>Like a search of <see cref="Find"/> through the indexes, for the jobs that one step of a walk reaches.</summary>
     public void FindInTree(TreeWalk walk, scoped in JobFilter filter, in ListedJob after, in ListedJob before, PooledBuffer into)
     {

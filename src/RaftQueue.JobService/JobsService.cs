@@ -18,10 +18,6 @@ public sealed class JobsService(Node node, AccessService access)
     /// <summary>Returns whether an enqueue would wait for capacity if the queue were full.</summary>
     public bool WaitsWhenFull(Caller caller, byte[] queue) => node.WaitsWhenFull(ShardOf(queue), queue);
 
-    /// <summary>Returns whether this node knows that a queue's shard stores deduplication keys.</summary>
-    public bool StoresDeduplicationKeys(Caller caller, byte[] queue) =>
-        new VersionGates(node.ClusterVersionOf(ShardOf(queue))).HasDeduplicationKeys;
-
     /// <summary>Enqueues jobs atomically, after checking their dependencies in other shards.</summary>
     /// <param name="waitMs">The maximum time to wait for capacity if the queue has <c>onFull: wait</c>.</param>
     /// <param name="aborted">Abandons the request if it is still waiting for capacity.</param>

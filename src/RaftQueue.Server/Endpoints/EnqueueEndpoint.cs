@@ -33,8 +33,7 @@ internal static class EnqueueEndpoint
             Outbox = new OutboxKeys(
                 context.Caller,
                 context.Http.Request.Path.Value ?? "",
-                key is null ? null : context.Http.Request.Headers[IdempotencyKey.HeaderName][0],
-                jobs.StoresDeduplicationKeys(context.Caller, queue)
+                key is null ? null : context.Http.Request.Headers[IdempotencyKey.HeaderName][0]
             ),
         };
         if (context.Parse(request) is { } invalid)

@@ -10,10 +10,13 @@ namespace RaftQueue.Server.Contracts;
 /// Before cluster version 5, and in release 1.2.0, a relay sends it as a unique key with a window, or as the idempotency key of a
 /// batch of one job. Either form can be the first to arrive.
 /// </summary>
+/// <remarks>
+/// An implied key is sent at any cluster version, because this node may not have applied an upgrade yet. Before version 5, every
+/// release ignores the field.
+/// </remarks>
 /// <param name="Path">The request's path.</param>
 /// <param name="RequestKey">The request's idempotency key, or null.</param>
-/// <param name="IsSupported">Whether this node knows that the queue's shard stores deduplication keys.</param>
-public readonly record struct OutboxKeys(Caller Caller, string Path, string? RequestKey, bool IsSupported)
+public readonly record struct OutboxKeys(Caller Caller, string Path, string? RequestKey)
 {
     private const int UuidLength = 36;
 
@@ -32,8 +35,7 @@ public readonly record struct OutboxKeys(Caller Caller, string Path, string? Req
 
     /// <summary>Other programs may use the prefix too, with row numbers that repeat.</summary>
     private byte[]? OfRow(ReadOnlySpan<byte> key) =>
-        IsSupported
-        && key.Length == Prefix.Length + UuidLength
+        key.Length == Prefix.Length + UuidLength
         && key.StartsWith(Prefix)
         && Utf8Parser.TryParse(key[Prefix.Length..], out Guid _, out _)
             ? key.ToArray()

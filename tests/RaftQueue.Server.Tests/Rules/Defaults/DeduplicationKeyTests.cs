@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using RaftQueue.Primitives;
 using RaftQueue.Server.Tests.LongJobs;
 
 namespace RaftQueue.Server.Tests.Rules;
@@ -65,6 +66,28 @@ public sealed class DeduplicationKeyTests
             SendRow(node, onConflict, !isFormerFirst);
             Assert.Equal("", node.Drain("q"));
         });
+
+    [Fact]
+    public Task AFormerRowHasItsKeyAlthoughItsNodeHadNotAppliedTheUpgrade() =>
+        LongJobNode.RunAsync(
+            1,
+            static options => options with { MaxClusterVersion = 4 },
+            node =>
+            {
+                node.Node.Restart(static options => options with { MaxClusterVersion = ClusterVersions.Newest });
+                node.Node.Settle();
+                long syncs = node.Node.Syncs;
+                var upgrade = Runtime.ClusterUpgrade.RunAsync(node.Node.Server.Node);
+                node.Node.Time.RunUntil(() => node.Node.Syncs > syncs);
+                Assert.Equal(4, node.Node.Server.Node.ClusterVersionOf(default));
+                SendRow(node, "replace", isFormer: true);
+                node.Node.Complete(upgrade);
+                Assert.Equal("1", node.Drain("q"));
+                node.Advance(LongJobNode.DayMs);
+                SendRow(node, "replace", isFormer: false);
+                Assert.Equal("", node.Drain("q"));
+            }
+        );
 
     [Fact]
     public Task TheKeysOfOtherProgramsKeepTheirRules() => LongJobNode.RunAsync(1, node =>

@@ -31,7 +31,7 @@ internal sealed class DevCluster(DevFiles files, bool restart)
                     + $"{files.Http(node)}{(files.Faktory(node) is { } faktory ? $"  Faktory tcp://{faktory}" : "")}  log "
                     + $"{files.LogFile(node)}"
             );
-        Print("Press Ctrl-C to stop all nodes.");
+        Print("Waiting until the nodes are ready. Press Ctrl-C to stop all nodes.");
         Task announcing = AnnounceAsync(ended.Token);
         Task allEnded = Task.WhenAll(nodes);
         await Task.WhenAny(allEnded, Task.Delay(Timeout.InfiniteTimeSpan, stop));

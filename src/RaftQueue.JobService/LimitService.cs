@@ -14,13 +14,13 @@ public sealed class LimitService(Node node)
     /// Sets a limit in every shard, or deletes it if <paramref name="limit"/> is null. A limit applies to all queues, so its name
     /// must match the caller's queue patterns.
     /// </summary>
-    public Task<ShardOutcomes> PutAsync(Caller caller, byte[] name, Limit? limit)
+    public Task<ShardOutcomes> PutAsync(Caller caller, byte[] name, Limit? limit, WriteCondition condition = default)
     {
         caller.RequireQueue(name);
         byte[] command;
         using (var body = new PooledBuffer())
         {
-            PutLimitCommand.Write(new MessagePackWriter(body), default, name, limit);
+            PutLimitCommand.Write(new MessagePackWriter(body), default, name, limit, condition);
             command = body.WrittenSpan.ToArray();
         }
 

@@ -42,7 +42,7 @@ public sealed partial class ScheduleService
         return new(CommandOutcome.NotApplied(default, NotAppliedReason.Overloaded));
     }
 
-    private static BackfillOutcome Plan(ReadOutcome read, ScheduleCondition condition, long fromMs, long toMs)
+    private static BackfillOutcome Plan(ReadOutcome read, WriteCondition condition, long fromMs, long toMs)
     {
         BackfillOutcome Decide(ResultCode code) => new(CommandOutcome.Applied(read.Shard, read.Index, code, default));
         if (!read.Found)

@@ -271,10 +271,10 @@ public sealed class HostileTests
                 )
             ),
             (CommandType.PutSchedule, Bodies.PutSchedule("s", new PlainSchedule { EveryMs = 1000, TimeZone = "UTC" })),
-            (CommandType.PutSchedule, Bodies.PutSchedule("s", Bounded, (8, 1), ScheduleCondition.Absent)),
-            (CommandType.BackfillSchedule, Bodies.Backfill("s", ScheduleCondition.TagOf(default, 1), [1, 1_000], (9, 1))),
+            (CommandType.PutSchedule, Bodies.PutSchedule("s", Bounded, (8, 1), WriteCondition.Absent)),
+            (CommandType.BackfillSchedule, Bodies.Backfill("s", WriteCondition.TagOf(default, 1), [1, 1_000], (9, 1))),
             (CommandType.MovedSchedule, NameBodies.MovedSchedule("s", Bounded, [1_000_100], [1L << 47, 1_000_200, 1_000_300])),
-            (CommandType.PauseSchedule, Bodies.Schedule("s", condition: ScheduleCondition.Exists)),
+            (CommandType.PauseSchedule, Bodies.Schedule("s", condition: WriteCondition.Exists)),
             (CommandType.PauseSchedule, Bodies.Schedule("s")),
             (CommandType.ResumeSchedule, Bodies.Schedule("s")),
             (CommandType.RunSchedule, Bodies.Schedule("s", (5, 1))),

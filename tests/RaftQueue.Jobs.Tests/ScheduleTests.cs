@@ -268,7 +268,9 @@ public sealed class ScheduleTests : IDisposable
         Advance(Minute);
         Assert.Equal(Start + (2 * Minute), _shard.Store.ScheduleOverdueSinceMs);
         _shard.Run(CommandType.Ack, Bodies.Ack(_shard.Lease("a")));
-        Advance(Minute);
+
+        // A run that found its queue full does not wait for the next occurrence.
+        Advance(skipsOverlap ? Minute : Minute / 2);
         Assert.Equal(long.MaxValue, _shard.Store.ScheduleOverdueSinceMs);
     }
 

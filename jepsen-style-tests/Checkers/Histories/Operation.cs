@@ -171,7 +171,7 @@ public sealed class Operation
     public RequestedTiming? Timing { get; set; }
 
     /// <summary>For writes of a schedule: the condition. A backfill always has an entity tag.</summary>
-    public ScheduleCondition Condition { get; set; }
+    public WriteCondition Condition { get; set; }
 
     /// <summary>For a backfill: the period, which includes its beginning and excludes its end.</summary>
     [JsonIgnore]

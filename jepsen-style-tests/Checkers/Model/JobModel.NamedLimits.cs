@@ -32,11 +32,19 @@ public sealed partial class JobModel
     /// <param name="limit">The new setting, or null to remove the limit.</param>
     /// <param name="key">The idempotency key.</param>
     /// <param name="claim">If given, the change is passed on to all other shards.</param>
-    public string PutLimit(string name, Limit? limit, (Int128 Key, Int128 Body)? key = null, NameClaim claim = default)
+    public string PutLimit(
+        string name,
+        Limit? limit,
+        (Int128 Key, Int128 Body)? key = null,
+        NameClaim claim = default,
+        WriteCondition condition = default
+    )
     {
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
+        if (Gates.HasLimitConditions && !condition.HoldsFor(Limits.Get(name) is { } stored ? WriteCondition.TagOf(stored) : null))
+            return Head(ResultCode.VersionMismatch);
         bool isNew = Limits.Get(name) is null;
         if (isNew && limit is null)
             return Head(ResultCode.LimitNotFound);

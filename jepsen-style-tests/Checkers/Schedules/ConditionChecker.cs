@@ -17,9 +17,9 @@ internal static class ConditionChecker
         foreach (Operation call in calls)
         {
             bool isAccepted = call.Code == ResultCode.Ok;
-            if (call.Condition == ScheduleCondition.Absent || call.Condition == ScheduleCondition.Exists)
+            if (call.Condition == WriteCondition.Absent || call.Condition == WriteCondition.Exists)
             {
-                bool holds = (definition is null) == (call.Condition == ScheduleCondition.Absent);
+                bool holds = (definition is null) == (call.Condition == WriteCondition.Absent);
                 Require.That(isAccepted == holds, $"P12: the condition of {call} was {holds}");
             }
             else if (!isAccepted)

@@ -73,10 +73,10 @@ internal sealed partial class ClientRequests
             },
         };
 
-    private ScheduleCondition Condition(long? tag) =>
+    private WriteCondition Condition(long? tag) =>
         tag is not null && !OneIn(3) ? new(tag.Value)
-        : OneIn(2) ? ScheduleCondition.Absent
-        : ScheduleCondition.Exists;
+        : OneIn(2) ? WriteCondition.Absent
+        : WriteCondition.Exists;
 
     /// <summary>Usually changes only the end of a known timing, so that ends pass, move and are extended.</summary>
     private RequestedTiming Timing(RequestedTiming? known, bool hasBounds)

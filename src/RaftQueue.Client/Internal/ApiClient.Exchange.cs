@@ -121,7 +121,7 @@ internal sealed partial class ApiClient
         HttpResponseMessage reply = await _http
             .SendAsync(message, HttpCompletionOption.ResponseHeadersRead, timeout.Token)
             .ConfigureAwait(false);
-        var response = new ApiResponse(server) { Status = (int)reply.StatusCode };
+        var response = new ApiResponse(server) { Status = (int)reply.StatusCode, ETag = reply.Headers.ETag?.Tag.Trim('"') };
         if (request.IsStream && response.IsSuccess)
             return response with { Stream = await reply.Content.ReadAsStreamAsync(timeout.Token).ConfigureAwait(false) };
         using HttpResponseMessage whole = reply;

@@ -10,6 +10,9 @@ internal sealed record ApiResponse(Uri Server)
     /// <summary>The HTTP status, or 0 if there was no response.</summary>
     public int Status { get; init; }
 
+    /// <summary>The entity tag, without quotes. The blocking transport does not read it.</summary>
+    public string? ETag { get; init; }
+
     /// <summary>
     /// The body, in an array rented from <see cref="ArrayPool{T}.Shared"/>. If it is never consumed, the array is garbage
     /// collected.

@@ -25,7 +25,7 @@ public sealed record ScheduleCondition
     public static ScheduleCondition IfMatch([NotNull] string? etag)
     {
         if (etag is null)
-            throw new ArgumentNullException(nameof(etag), "The ETag is null. Schedules have one from cluster version 5.");
+            throw new ArgumentNullException(nameof(etag), "The ETag is null. Conditional writes need cluster version 5.");
         if (etag.Length == 0 || etag.Any(character => character is <= ' ' or '"' or '\\' or > '~'))
             throw new ArgumentException("An ETag is a nonempty ASCII string without quotes or blanks.", nameof(etag));
         return new("If-Match", $"\"{etag}\"");

@@ -13,7 +13,10 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
     {
         if (!PutLimitCommand.TryRead(body, out PutLimitCommand command))
             return ResultCode.InvalidCommand;
-        bool isNew = _state.Limits.Get(command.Name) is null;
+        Limit? stored = _state.Limits.Get(command.Name);
+        if (_state.Gates.HasLimitConditions && !command.Condition.HoldsFor(stored is null ? null : WriteCondition.TagOf(stored)))
+            return ResultCode.VersionMismatch;
+        bool isNew = stored is null;
         if (isNew && command.Limit is null)
             return ResultCode.LimitNotFound;
         if (isNew && !HasRoom())

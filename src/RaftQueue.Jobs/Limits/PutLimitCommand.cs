@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>Sets or deletes a named limit: <c>[ envelope, name, limit|nil ]</c>. See <see cref="Jobs.Limit"/>.</summary>
+/// <summary>Sets or deletes a named limit: <c>[ envelope, name, limit|nil ; condition ]</c>. See <see cref="Jobs.Limit"/>.</summary>
 public ref struct PutLimitCommand
 {
     private const int RequiredFields = 3;
@@ -13,14 +13,23 @@ public ref struct PutLimitCommand
     /// <summary>The new limit, or null to delete it.</summary>
     public Limit? Limit;
 
-    public static void Write(in MessagePackWriter writer, in CommandEnvelope envelope, ReadOnlySpan<byte> name, Limit? limit)
+    public WriteCondition Condition;
+
+    public static void Write(
+        in MessagePackWriter writer,
+        in CommandEnvelope envelope,
+        ReadOnlySpan<byte> name,
+        Limit? limit,
+        WriteCondition condition = default
+    )
     {
-        envelope.WriteStart(writer, RequiredFields);
+        RecordWriter record = envelope.WriteStart(writer, RequiredFields);
         writer.WriteString(name);
         if (limit is null)
             writer.WriteNil();
         else
             limit.Write(writer);
+        condition.Write(writer, record);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out PutLimitCommand command)
@@ -30,10 +39,8 @@ public ref struct PutLimitCommand
             return false;
         if (!reader.TryReadString(out command.Name) || !LimitName.IsValidSettingName(command.Name))
             return false;
-        if (reader.TryReadNil())
-            return reader.TryEndRecord(rest);
-        bool isRead = Jobs.Limit.TryRead(ref reader, out Limit limit);
-        command.Limit = limit;
-        return isRead && reader.TryEndRecord(rest);
+        return (reader.TryReadNil() || Jobs.Limit.TryRead(ref reader, out command.Limit))
+            && WriteCondition.TryRead(ref reader, ref rest, out command.Condition)
+            && reader.TryEndRecord(rest);
     }
 }

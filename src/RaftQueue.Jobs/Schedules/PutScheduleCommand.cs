@@ -11,14 +11,14 @@ public ref struct PutScheduleCommand
     public ReadOnlySpan<byte> Name;
     public ReadOnlySpan<byte> EncodedSpec;
     public ScheduleSpec Spec;
-    public ScheduleCondition Condition;
+    public WriteCondition Condition;
 
     public static void Write(
         in MessagePackWriter writer,
         in CommandEnvelope envelope,
         ReadOnlySpan<byte> name,
         scoped in ScheduleSpec spec,
-        ScheduleCondition condition = default
+        WriteCondition condition = default
     )
     {
         RecordWriter record = envelope.WriteStart(writer, RequiredFields);
@@ -34,7 +34,7 @@ public ref struct PutScheduleCommand
             && reader.TryReadQueueName(out command.Name)
             && reader.TryReadRaw(out command.EncodedSpec)
             && ScheduleSpec.TryRead(command.EncodedSpec, out command.Spec)
-            && ScheduleCondition.TryRead(ref reader, ref rest, out command.Condition)
+            && WriteCondition.TryRead(ref reader, ref rest, out command.Condition)
             && reader.TryEndRecord(rest);
     }
 }

@@ -77,7 +77,7 @@ internal sealed partial class RecurringJobs
         if (_state.Gates.HasScheduleConditions && before.IsInUtc && command.Spec.IsInUtc)
             before.TimeZone = command.Spec.TimeZone;
         if (_state.Gates.HasScheduleConditions && !before.IsSameAs(command.Spec))
-            schedule.Tag = ScheduleCondition.TagOf(_state.Shard, ++_state.Root.LastSequence);
+            schedule.Tag = WriteCondition.TagOf(_state.Shard, ++_state.Root.LastSequence);
         bool isRetimed = !before.HasSameTiming(command.Spec);
         bool changesOnlyZone = isRetimed && (before with { TimeZone = command.Spec.TimeZone }).HasSameTiming(command.Spec);
         if (changesOnlyZone && _state.Gates.KeepsMonthsAcrossZones && IsMonthly(schedule, before))

@@ -93,7 +93,7 @@ internal sealed partial class RecurringJobs
     private bool IsValid(scoped in ScheduleView moved) =>
         QueueName.IsValid(moved.Name)
         && moved.Spec.ExistsIn(_state.Gates)
-        && (moved.Tag is not { } tag || ScheduleCondition.IsTag(tag))
+        && (moved.Tag is not { } tag || WriteCondition.IsTag(tag))
         && moved.KnownThroughMs is >= 0 and <= JobLimits.MaxTimeMs
         && (moved.SkipFromMs, moved.SkipThroughMs) is (null, null) or (> 0, > 0)
         && Array.TrueForAll(moved.Times, static time => time is > 0 and <= JobLimits.MaxTimeMs);

@@ -17,7 +17,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
     private const long RetryMs = 1_000;
 
     /// <summary>
-    /// A run that a quota has refused is tried again after its lateness divided by this number, but at least once in
+    /// A run that a quota or a full queue has refused is tried again after its lateness divided by this number, but at least once in
     /// <see cref="MaxRetryMs"/>. No entry of this shard need mark the moment at which it fits.
     /// </summary>
     private const long LatenessPerRetry = 16;
@@ -185,7 +185,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
             _schedules.RunSkipped(slot, _entry.Now);
         schedule = _schedules.Load(slot);
         (schedule.ErrorAtMs, schedule.Error) = (_entry.Now, code);
-        if (code.IsQuotaExceeded() || code is ResultCode.StateFull or ResultCode.TooManyQueues)
+        if (code.DefersItem() || (code == ResultCode.QueueFull && _state.Gates.PostponesRunsAtFullQueues))
         {
             schedule.AddFirst(time);
             _schedules.SetPostponed(slot, ref schedule, true);
@@ -217,7 +217,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
     }
 
     private static long RetryDelayMs(in ScheduleRecord schedule) =>
-        schedule.Error.IsQuotaExceeded()
+        schedule.Error.IsQuotaExceeded() || schedule.Error == ResultCode.QueueFull
             ? Math.Clamp((schedule.ErrorAtMs - schedule.Times[0]) / LatenessPerRetry, RetryMs, MaxRetryMs)
             : RetryMs;
 
@@ -251,7 +251,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
     }
 
     /// <summary>Checks the caller and the condition of a write. The slot is 0 if the schedule does not exist.</summary>
-    private ResultCode CheckWrite(long slot, ScheduleCondition condition) =>
+    private ResultCode CheckWrite(long slot, WriteCondition condition) =>
         slot != 0 && IsForbidden(slot) ? ResultCode.Forbidden
         : !_state.Gates.HasScheduleConditions || condition.HoldsFor(slot == 0 ? null : TagOf(_schedules.Load(slot)))
             ? ResultCode.Ok
@@ -274,7 +274,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
     private ScheduleSpec SpecOf(in ScheduleRecord schedule) => Schedules.Decode(_schedules.ReadSpec(schedule));
 
     private long TagOf(in ScheduleRecord schedule) =>
-        schedule.Tag != 0 ? schedule.Tag : ScheduleCondition.TagOf(_state.Shard, schedule.FirstNumber);
+        schedule.Tag != 0 ? schedule.Tag : WriteCondition.TagOf(_state.Shard, schedule.FirstNumber);
 
     private void WriteView(in MessagePackWriter writer, long slot)
     {

@@ -9,13 +9,13 @@ public ref struct ScheduleCommand
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Name;
-    public ScheduleCondition Condition;
+    public WriteCondition Condition;
 
     public static void Write(
         in MessagePackWriter writer,
         in CommandEnvelope envelope,
         ReadOnlySpan<byte> name,
-        ScheduleCondition condition = default
+        WriteCondition condition = default
     )
     {
         RecordWriter record = envelope.WriteStart(writer, RequiredFields);
@@ -28,7 +28,7 @@ public ref struct ScheduleCommand
         command = default;
         return CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope)
             && reader.TryReadQueueName(out command.Name)
-            && ScheduleCondition.TryRead(ref reader, ref rest, out command.Condition)
+            && WriteCondition.TryRead(ref reader, ref rest, out command.Condition)
             && reader.TryEndRecord(rest);
     }
 }

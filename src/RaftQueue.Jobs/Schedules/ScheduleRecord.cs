@@ -64,7 +64,7 @@ internal struct ScheduleRecord
     public bool IsPostponed;
 
     /// <summary>
-    /// The entity tag, or 0 if it derives from <see cref="FirstNumber"/>. See <see cref="ScheduleCondition.TagOf"/>.
+    /// The entity tag, or 0 if it derives from <see cref="FirstNumber"/>. See <see cref="WriteCondition"/>.
     /// </summary>
     public UInt48 Tag;
 

@@ -136,8 +136,14 @@ public readonly record struct VersionGates(byte ClusterVersion)
     /// <summary>Whether a monthly schedule that changes its zone neither repeats nor omits a month.</summary>
     public bool KeepsMonthsAcrossZones => ClusterVersion >= SafeDefaultsVersion;
 
-    /// <summary>Whether schedules have entity tags, and their commands a <see cref="ScheduleCondition"/>.</summary>
+    /// <summary>Whether schedules have entity tags, and their commands a <see cref="WriteCondition"/>.</summary>
     public bool HasScheduleConditions => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether a write of a limit can have a <see cref="WriteCondition"/>.</summary>
+    public bool HasLimitConditions => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether an occurrence waits for room in a queue that has reached its maximum number of jobs.</summary>
+    public bool PostponesRunsAtFullQueues => ClusterVersion >= SafeDefaultsVersion;
 
     /// <summary>Whether a schedule can enqueue its past occurrences.</summary>
     public bool HasBackfill => ClusterVersion >= SafeDefaultsVersion;

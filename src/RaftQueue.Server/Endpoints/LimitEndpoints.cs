@@ -7,6 +7,7 @@ using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
+using RaftQueue.Server.Administration;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
@@ -36,7 +37,9 @@ internal static class LimitEndpoints
     {
         routes.MapGetAndHead("/v1/limits", server.Handle(AccessPolicy.Read, WorkLane.NewWork, Listing.ListAsync));
         routes.MapGetAndHead("/v1/limits/{name}", server.Handle(AccessPolicy.Read, WorkLane.NewWork, GetAsync));
-        routes.MapPut("/v1/limits/{name}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, PutAsync));
+        routes
+            .MapPut("/v1/limits/{name}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, PutAsync))
+            .WithMetadata(Preconditions.IfMatchOrNoneMatch);
         routes.MapDelete("/v1/limits/{name}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, DeleteAsync));
     }
 
@@ -54,7 +57,15 @@ internal static class LimitEndpoints
             return undecided;
         if (!Array.Exists(reads, read => read.Found))
             return NotFound;
-        return await Listing.WriteAsync(context, LimitService.Combine(reads)[0]);
+        ReadOutcome limit = LimitService.Combine(reads)[0];
+        SetTag(context.Http.Response, new MessagePackReader(limit.Result.Span));
+        return await Listing.WriteAsync(context, limit);
+    }
+
+    private static void SetTag(HttpResponse response, MessagePackReader limit)
+    {
+        Invariant.That(LimitView.TryRead(ref limit, out LimitView view), "a limit can be read");
+        EntityTags.SetHeader(response, WriteCondition.TagOf(view.Limit));
     }
 
     private static async Task<Problem?> PutAsync(RequestContext context)
@@ -68,10 +79,18 @@ internal static class LimitEndpoints
         if (context.Parse(request) is { } invalid)
             return invalid;
         context.ReleaseScratch();
-        ShardOutcomes outcomes = await context.Services.Limits.PutAsync(context.Caller, name, request.Limit);
+        if (EntityTags.ReadCondition(context.Http.Request, out WriteCondition condition) is { } invalidCondition)
+            return invalidCondition;
+        if (
+            !condition.IsNone
+            && await ClusterVersionCheck.RequireAsync(context, VersionGates.SafeDefaultsVersion, "A conditional write of a limit")
+                is { } tooOld
+        )
+            return tooOld;
+        ShardOutcomes outcomes = await context.Services.Limits.PutAsync(context.Caller, name, request.Limit, condition);
         context.MarkDecided(outcomes.Decided);
         if (Outcomes.Rejected(outcomes) is { } rejected)
-            return rejected;
+            return rejected.Code == ProblemCode.VersionMismatch ? EntityTags.Mismatch(condition, "limit") : rejected;
         int status = new ResourceOutcome(outcomes.Overall).IsCreated() ? StatusCodes.Status201Created : StatusCodes.Status200OK;
         return await context.WriteAsync(status, context.Server.Clock.WallUnixMs, (reply, _) =>
         {

@@ -9,11 +9,45 @@ namespace RaftQueue.Client.Tests;
 public sealed class DeclaredSettingsTests : DeclarationFixture
 {
     [Theory]
-    [InlineData((byte)4)]
-    [InlineData(null)]
-    public async Task ARestartKeepsWhatAnOperatorStoppedOrAdded(byte? clusterVersion)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task AStopBetweenTheReadAndTheWriteOfALimitIsKept(bool exists)
     {
-        await StartNodeAsync(clusterVersion: clusterVersion);
+        await StartNodeAsync();
+        if (exists)
+            await Cluster.PutLimitAsync("bank", new() { Concurrency = 1 });
+        int writes = 0;
+        BeforeRequest = request =>
+            request == "PUT /v1/limits/bank" && writes++ == 0
+                ? Cluster.PutLimitAsync("bank", new() { Concurrency = 0 })
+                : Task.CompletedTask;
+
+        await UntilStoredAsync(
+            await StartAsync(services => services.AddJobLimit("bank", new() { Concurrency = 2, Rate = OnePerHour }))
+        );
+
+        LimitInfo? limit = await Cluster.GetLimitAsync("bank");
+        Assert.Equal((0, OnePerHour), (limit!.Concurrency, limit.Rate));
+        Assert.Empty(Log.From(LogLevel.Error));
+    }
+
+    [Fact]
+    public async Task ALimitIsStoredOnceTheClusterVersionHasRisen()
+    {
+        await StartNodeAsync(clusterVersion: 4);
+        IHost host = await StartAsync(services => services.AddJobLimit("bank", new() { Concurrency = 2 }));
+        await UntilLoggedAsync("cluster version 5");
+        Assert.Null(await Cluster.GetLimitAsync("bank"));
+
+        await Cluster.UpgradeClusterAsync();
+        await UntilStoredAsync(host);
+        Assert.Equal(2, (await Cluster.GetLimitAsync("bank"))!.Concurrency);
+    }
+
+    [Fact]
+    public async Task ARestartKeepsWhatAnOperatorStoppedOrAdded()
+    {
+        await StartNodeAsync();
         await Cluster.PutLimitAsync("stopped", new() { Concurrency = 0 });
         await Cluster.PutLimitAsync(
             "tuned",

@@ -132,9 +132,9 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
             CommandType.Pause => [new(Bodies.Operation(Stuck)) { ResultLists = ["/3/1/9"] }],
             CommandType.PutSchedule =>
             [
-                new(Bodies.PutSchedule("t", Bounded, s_key, ScheduleCondition.Absent)) { ResultLists = ["/3/1/5"] },
+                new(Bodies.PutSchedule("t", Bounded, s_key, WriteCondition.Absent)) { ResultLists = ["/3/1/5"] },
             ],
-            CommandType.DeleteSchedule => [new(Bodies.Schedule("s", condition: ScheduleCondition.Exists))],
+            CommandType.DeleteSchedule => [new(Bodies.Schedule("s", condition: WriteCondition.Exists))],
             CommandType.BackfillSchedule =>
             [
                 new(Bodies.Backfill("s", state.Shard.Replica.Schedule("s").Tag!.Value, [1, 2], s_key), "/3")

@@ -19,7 +19,7 @@ internal sealed partial class ClusterWorkload
             EndAtMs = cluster.Now + 1_000,
             Queue = QueueOf(0, Plan),
         };
-        cluster.Run(0, CommandType.PutSchedule, Bodies.PutSchedule(Plan, schedule, (80, 0), ScheduleCondition.Absent));
+        cluster.Run(0, CommandType.PutSchedule, Bodies.PutSchedule(Plan, schedule, (80, 0), WriteCondition.Absent));
         cluster.Now += 2_000;
         NameClaim claim = NameClaim.Of(bucket: 8, ballot: 1);
         cluster.RunEverywhere(CommandType.ClaimName, NameBodies.Claim(claim));

@@ -119,12 +119,16 @@ internal static class CommandExamples
                             EndAtMs = 2,
                         },
                         Key,
-                        ScheduleCondition.Absent
+                        WriteCondition.Absent
                     ),
                 ]
             ),
-            (CommandType.DeleteSchedule, [Bodies.Schedule("name", Key, new(ScheduleCondition.TagOf(Id.Shard, Id.Sequence)))]),
-            (CommandType.PauseSchedule, [Bodies.Schedule("name", condition: ScheduleCondition.Exists)]),
+            (CommandType.DeleteSchedule, [Bodies.Schedule("name", Key, new(WriteCondition.TagOf(Id.Shard, Id.Sequence)))]),
+            (CommandType.PauseSchedule, [Bodies.Schedule("name", condition: WriteCondition.Exists)]),
+            (
+                CommandType.PutLimit,
+                [Bodies.PutLimit("name", null, Key, new(WriteCondition.TagOf(new Limit(1, new RateLimit(2, 3, 4), true))))]
+            ),
             (
                 CommandType.BackfillSchedule,
                 [Bodies.Backfill("name", 1L << 47, [1]), Bodies.Backfill("name", 1L << 47, [1, 2], Key)]

@@ -95,7 +95,16 @@ public sealed partial class ModelRun
         if (name != RatedLimit && choices.OneIn(4))
             limit = null;
         (int, int)? key = Key(choices, 41);
-        Add(CommandType.PutLimit, Bodies.PutLimit(name, limit, key), () => _model.PutLimit(name, limit, key));
+        WriteCondition condition = choices.OneIn(4)
+            ? choices.Of(
+                WriteCondition.Absent,
+                WriteCondition.Exists,
+                new(WriteCondition.TagOf(new Limit(choices.Below(3), null)))
+            )
+            : default;
+        Add(CommandType.PutLimit, Bodies.PutLimit(name, limit, key, condition), () =>
+            _model.PutLimit(name, limit, key, condition: condition)
+        );
         if (choices.OneIn(2))
             ReserveTurn(choices);
     }

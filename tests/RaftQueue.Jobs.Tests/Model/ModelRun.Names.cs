@@ -17,7 +17,7 @@ public sealed partial class ModelRun
         {
             long[] times = [.. Enumerable.Range(0, 1 + choices.Below(4)).Select(i => _now + (i * 300))];
             long[] later = _model.Gates.HasScheduleConditions
-                ? [ScheduleCondition.TagOf(new(1), _number), times[^1] + 500, times[^1] + 2_500]
+                ? [WriteCondition.TagOf(new(1), _number), times[^1] + 500, times[^1] + 2_500]
                 : [];
             later = [.. later.Take(choices.Of(0, 1, 3))];
             var moved = new ModelSchedule
@@ -60,7 +60,7 @@ public sealed partial class ModelRun
             Flush();
         if (schedule.Queue == "f" && Known(name) is null)
             return;
-        ((int, int)? key, ScheduleCondition condition) = (Key(choices, 71), ConditionOn(name, choices));
+        ((int, int)? key, WriteCondition condition) = (Key(choices, 71), ConditionOn(name, choices));
         Add(CommandType.PutSchedule, CommandEnvelope.WithClaim(Bodies.PutSchedule(name, schedule, key, condition), claim), () =>
             _model.RejectSuperseded(claim) ?? _model.PutSchedule(name, schedule, claim, key, condition)
         );

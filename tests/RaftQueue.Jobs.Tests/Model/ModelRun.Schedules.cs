@@ -23,7 +23,7 @@ public sealed partial class ModelRun
     private void Schedule(Choices choices)
     {
         string name = choices.Of(ScheduleNames);
-        ScheduleCondition condition = ConditionOn(name, choices);
+        WriteCondition condition = ConditionOn(name, choices);
         switch (choices.Below(16))
         {
             case 0 or 1 or 2 or 3:
@@ -67,14 +67,14 @@ public sealed partial class ModelRun
 
     private long SomeTag(string name, Choices choices)
     {
-        _scheduleTags.Add(Known(name)?.Tag ?? ScheduleCondition.Never.Value);
+        _scheduleTags.Add(Known(name)?.Tag ?? WriteCondition.Never.Value);
         return _scheduleTags[choices.OneIn(4) ? choices.Below(_scheduleTags.Count) : ^1];
     }
 
-    private ScheduleCondition ConditionOn(string name, Choices choices)
+    private WriteCondition ConditionOn(string name, Choices choices)
     {
-        var tag = new ScheduleCondition(SomeTag(name, choices));
-        return choices.OneIn(4) ? choices.Of(tag, tag, ScheduleCondition.Absent, ScheduleCondition.Exists) : default;
+        var tag = new WriteCondition(SomeTag(name, choices));
+        return choices.OneIn(4) ? choices.Of(tag, tag, WriteCondition.Absent, WriteCondition.Exists) : default;
     }
 
     /// <summary>Returns a new definition, or the present one with at most one change.</summary>

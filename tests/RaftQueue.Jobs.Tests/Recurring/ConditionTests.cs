@@ -34,11 +34,11 @@ public sealed class ConditionTests
     public void AScheduleOfVersion4GetsATagAndItsConditionsApplyAfterTheUpgrade()
     {
         using var shard = new ScheduleShard(version: 4);
-        Assert.Equal(ResultCode.Ok, shard.TryPut(Daily, ScheduleCondition.Exists));
+        Assert.Equal(ResultCode.Ok, shard.TryPut(Daily, WriteCondition.Exists));
         Assert.Null(shard.View.Tag);
         shard.Shard.ClusterVersion = 5;
-        Assert.Equal(ResultCode.VersionMismatch, shard.TryPut(Daily, ScheduleCondition.Absent));
-        var seen = new ScheduleCondition(shard.Tag);
+        Assert.Equal(ResultCode.VersionMismatch, shard.TryPut(Daily, WriteCondition.Absent));
+        var seen = new WriteCondition(shard.Tag);
         Assert.Equal(ResultCode.Ok, shard.TryPut(Daily with { SkipsOverlap = true }, seen));
         Assert.Equal(ResultCode.VersionMismatch, shard.TryPut(Daily, seen));
     }
@@ -47,10 +47,10 @@ public sealed class ConditionTests
     public void ARepeatedWriteSucceedsWithoutUndoingALaterOne()
     {
         using var shard = new ScheduleShard();
-        Assert.Equal(ResultCode.Ok, shard.TryPut(Daily, ScheduleCondition.Absent, key: (1, 1)));
+        Assert.Equal(ResultCode.Ok, shard.TryPut(Daily, WriteCondition.Absent, key: (1, 1)));
         byte[] delete = Bodies.Schedule("s", (2, 1), new(shard.Tag));
         Assert.Equal(ResultCode.Ok, shard.Try(CommandType.DeleteSchedule, delete));
-        Assert.Equal(ResultCode.Ok, shard.TryPut(Daily, ScheduleCondition.Absent, key: (1, 1)));
+        Assert.Equal(ResultCode.Ok, shard.TryPut(Daily, WriteCondition.Absent, key: (1, 1)));
         Assert.Empty(shard.Shard.Replica.Schedules());
         shard.Put(Daily);
         Assert.Equal(ResultCode.Ok, shard.Try(CommandType.DeleteSchedule, delete));

@@ -37,7 +37,7 @@ internal sealed class ScheduleShard(byte version = 5) : IDisposable
         return code;
     }
 
-    public ResultCode TryPut(PlainSchedule schedule, ScheduleCondition condition = default, (int, int)? key = null) =>
+    public ResultCode TryPut(PlainSchedule schedule, WriteCondition condition = default, (int, int)? key = null) =>
         Try(CommandType.PutSchedule, Bodies.PutSchedule("s", schedule, key, condition));
 
     public void Put(PlainSchedule schedule) => Assert.Equal(ResultCode.Ok, TryPut(schedule));

@@ -226,10 +226,15 @@ public static class Bodies
     public static byte[] StopMove(ulong operation) =>
         Command.Encode((in MessagePackWriter writer) => StopMoveCommand.Write(writer, default, operation));
 
-    public static byte[] PutLimit(string name, Limit? limit, (int Key, int Body)? idempotency = null) =>
+    public static byte[] PutLimit(
+        string name,
+        Limit? limit,
+        (int Key, int Body)? idempotency = null,
+        WriteCondition condition = default
+    ) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
-                PutLimitCommand.Write(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(name), limit)
+                PutLimitCommand.Write(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(name), limit, condition)
         );
 
     public static byte[] PutQueue(string queue, bool replaceAll, BodyWriter settings) =>
@@ -242,11 +247,11 @@ public static class Bodies
         string name,
         PlainSchedule schedule,
         (int Key, int Body)? idempotency = null,
-        ScheduleCondition condition = default
+        WriteCondition condition = default
     ) => Command.Encode((in writer) => schedule.Write(writer, Utf8(name), Envelope(idempotency), condition));
 
     /// <summary>Encodes the body of a command that deletes, pauses, resumes or runs a schedule.</summary>
-    public static byte[] Schedule(string name, (int Key, int Body)? idempotency = null, ScheduleCondition condition = default) =>
+    public static byte[] Schedule(string name, (int Key, int Body)? idempotency = null, WriteCondition condition = default) =>
         Command.Encode((in writer) => ScheduleCommand.Write(writer, Envelope(idempotency), Utf8(name), condition));
 
     public static byte[] Backfill(string name, long tag, long[] times, (int Key, int Body)? idempotency = null) =>

@@ -27,7 +27,7 @@ public sealed record PlainSchedule
         in MessagePackWriter writer,
         ReadOnlySpan<byte> name,
         in CommandEnvelope envelope = default,
-        ScheduleCondition condition = default
+        WriteCondition condition = default
     ) => PutScheduleCommand.Write(writer, envelope, name, ToSpec(), condition);
 
     internal static byte[] Encode(scoped in ScheduleSpec spec)

@@ -13,7 +13,7 @@ public sealed partial class JobModel
         PlainSchedule spec,
         NameClaim claim = default,
         (Int128 Key, Int128 Body)? key = null,
-        ScheduleCondition condition = default
+        WriteCondition condition = default
     )
     {
         if (BeginWrite(name, key, condition, mayCreate: true) is { } response)
@@ -59,7 +59,7 @@ public sealed partial class JobModel
             Name = name,
             Spec = spec,
             Number = ++_sequence,
-            Tag = ScheduleCondition.TagOf(Shard, _sequence),
+            Tag = WriteCondition.TagOf(Shard, _sequence),
             KnownThrough = hasJustStarted ? spec.StartAtMs!.Value - 1 : Now,
         };
     }
@@ -72,7 +72,7 @@ public sealed partial class JobModel
         if (Gates.HasScheduleConditions && (before.TimeZone ?? "UTC") == (spec.TimeZone ?? "UTC"))
             before = before with { TimeZone = spec.TimeZone };
         if (Gates.HasScheduleConditions && !spec.IsSameDefinition(before))
-            schedule.Tag = ScheduleCondition.TagOf(Shard, ++_sequence);
+            schedule.Tag = WriteCondition.TagOf(Shard, ++_sequence);
         bool keepsPattern = spec.HasSamePattern(before);
         bool keepsZone = spec.TimeZone == before.TimeZone;
         if (keepsPattern && !keepsZone && Gates.KeepsMonthsAcrossZones && IsMonthly(schedule))

@@ -30,7 +30,7 @@ public sealed partial class JobModel
 
     public string TextOf(ModelSchedule schedule) => schedule.Text(Gates);
 
-    public string Pause(string name, bool paused, (Int128 Key, Int128 Body)? key = null, ScheduleCondition condition = default)
+    public string Pause(string name, bool paused, (Int128 Key, Int128 Body)? key = null, WriteCondition condition = default)
     {
         if (BeginWrite(name, key, condition, finishes: paused) is { } response)
             return response;
@@ -41,7 +41,7 @@ public sealed partial class JobModel
         return Accept(key, Rows([TextOf(schedule)]));
     }
 
-    public string DeleteSchedule(string name, (Int128 Key, Int128 Body)? key = null, ScheduleCondition condition = default)
+    public string DeleteSchedule(string name, (Int128 Key, Int128 Body)? key = null, WriteCondition condition = default)
     {
         if (BeginWrite(name, key, condition, finishes: true) is { } response)
             return response;
@@ -50,7 +50,7 @@ public sealed partial class JobModel
     }
 
     /// <summary>Runs a schedule manually, even if it is paused, has ended, or its last job is unfinished.</summary>
-    public string RunSchedule(string name, (Int128 Key, Int128 Body)? key = null, ScheduleCondition condition = default)
+    public string RunSchedule(string name, (Int128 Key, Int128 Body)? key = null, WriteCondition condition = default)
     {
         if (BeginWrite(name, key, condition) is { } response)
             return response;
@@ -90,7 +90,7 @@ public sealed partial class JobModel
     private string? BeginWrite(
         string name,
         (Int128 Key, Int128 Body)? key,
-        ScheduleCondition condition,
+        WriteCondition condition,
         bool finishes = false,
         bool mayCreate = false
     )
@@ -106,8 +106,8 @@ public sealed partial class JobModel
         if (condition.IsNone || !Gates.HasScheduleConditions)
             return null;
         (string what, bool holds) =
-            condition == ScheduleCondition.Absent ? ("absence", schedule is null)
-            : condition == ScheduleCondition.Exists ? ("existence", schedule is not null)
+            condition == WriteCondition.Absent ? ("absence", schedule is null)
+            : condition == WriteCondition.Exists ? ("existence", schedule is not null)
             : ("a tag", schedule?.Tag == condition.Value);
         Coverage.Add($"conditions on {what} that {(holds ? "held" : "failed")}");
         return holds ? null : Head(ResultCode.VersionMismatch);
@@ -168,7 +168,7 @@ public sealed partial class JobModel
         if (code != ResultCode.Ok)
             (schedule.ErrorAt, schedule.Error) = (Now, code);
         (Last, StateIsFull) = (lastOfCommand, wasFull);
-        if (code.IsQuotaExceeded() || code is ResultCode.StateFull or ResultCode.TooManyQueues)
+        if (code.DefersItem() || (code == ResultCode.QueueFull && Gates.PromisesSafeDefaults))
         {
             schedule.Times.Insert(0, time);
             schedule.IsPostponed = true;
@@ -188,7 +188,10 @@ public sealed partial class JobModel
             if (EndsFull || (Queue(schedule.Spec.Queue) is null && !HasRoomForQueue))
                 continue;
             schedule.IsPostponed = false;
-            long lateMs = schedule.Error.IsQuotaExceeded() ? schedule.ErrorAt!.Value - schedule.Times[0] : 0;
+            long lateMs =
+                schedule.Error.IsQuotaExceeded() || schedule.Error == ResultCode.QueueFull
+                    ? schedule.ErrorAt!.Value - schedule.Times[0]
+                    : 0;
             UpdateTimer(schedule, schedule.ErrorAt!.Value + Math.Clamp(lateMs / 16, RetryPostponedMs, 60_000));
         }
     }

@@ -44,7 +44,7 @@ public sealed partial class JobModel
         RemoveSchedule(schedule.Name);
         schedule.Number = ++_sequence;
         if (schedule.Tag == 0 || !Gates.HasScheduleConditions)
-            schedule.Tag = ScheduleCondition.TagOf(Shard, schedule.Number);
+            schedule.Tag = WriteCondition.TagOf(Shard, schedule.Number);
         else
             Coverage.Add("schedules that arrived with a tag");
         _schedules.Add(schedule.Name, schedule);

@@ -100,7 +100,13 @@ internal static partial class CommandText
                 return model.PutQueue(Text(put.Queue), put.ReplaceAll, ModelMap.Read(put.Settings), KeyOf(put.Envelope));
             case CommandType.PutLimit:
                 Require.Readable(PutLimitCommand.TryRead(frame.Body, out PutLimitCommand limit));
-                return model.PutLimit(Text(limit.Name), limit.Limit, KeyOf(limit.Envelope), limit.Envelope.Claim);
+                return model.PutLimit(
+                    Text(limit.Name),
+                    limit.Limit,
+                    KeyOf(limit.Envelope),
+                    limit.Envelope.Claim,
+                    limit.Condition
+                );
             case CommandType.ClaimName or CommandType.MovedSchedule or CommandType.LimitChanged:
                 return OnName(model, type, frame.Body);
             case (>= CommandType.PutSchedule and <= CommandType.RunSchedule) or CommandType.BackfillSchedule:

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
+using RaftQueue.MessagePack;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Administration;
 using RaftQueue.Server.Contracts;
@@ -46,7 +47,7 @@ internal static class ScheduleEndpoints
     {
         if (context.ReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
-        if (ScheduleTags.ReadCondition(context.Http.Request, out ScheduleCondition condition) is { } invalid)
+        if (EntityTags.ReadCondition(context.Http.Request, out WriteCondition condition) is { } invalid)
             return invalid;
         byte[] name = NameOf(context);
         if (!QueueName.IsValid(name))
@@ -54,14 +55,7 @@ internal static class ScheduleEndpoints
         if (!condition.IsNone && await RequireVersionAsync(context, "A conditional write of a schedule") is { } tooOld)
             return tooOld;
         Problem? problem = await change(new ScheduleWrite(name, key, condition));
-        if (problem?.Code != ProblemCode.VersionMismatch)
-            return problem;
-        return new Problem(
-            ProblemCode.VersionMismatch,
-            condition == ScheduleCondition.Absent ? "A schedule with this name already exists."
-                : condition == ScheduleCondition.Exists ? "No schedule with this name exists."
-                : "The schedule has been changed or deleted. Read it again before retrying."
-        );
+        return problem?.Code == ProblemCode.VersionMismatch ? EntityTags.Mismatch(condition, "schedule") : problem;
     }
 
     internal static Task<Problem?> RequireVersionAsync(RequestContext context, string feature) =>
@@ -101,7 +95,7 @@ internal static class ScheduleEndpoints
         int found = Array.FindIndex(reads, read => read.Found);
         if (found < 0)
             return NotFound;
-        ScheduleTags.SetHeader(context.Http.Response, new(reads[found].Result.Span));
+        EntityTags.SetHeader(context.Http.Response, new MessagePackReader(reads[found].Result.Span));
         return await Listing.WriteAsync(context, reads[found]);
     }
 
@@ -165,7 +159,7 @@ internal static class ScheduleEndpoints
 
     private static Task<Problem?> WriteAsync(RequestContext context, ResourceOutcome result)
     {
-        ScheduleTags.SetHeader(context.Http.Response, result.OpenView());
+        EntityTags.SetHeader(context.Http.Response, result.OpenView());
         return Listing.WriteAsync(context, result.IsCreated() ? StatusCodes.Status201Created : StatusCodes.Status200OK, result);
     }
 }

@@ -104,7 +104,7 @@ public sealed class ScheduleConditionTests
     [InlineData(Put, "If-Match", "\"a\", \"b\"")]
     [InlineData(Put, "If-Unmodified-Since", "Fri, 15 Jan 2027 08:00:00 GMT")]
     [InlineData("PUT /v1/queues/q", "If-Match", "*")]
-    [InlineData("PUT /v1/limits/l", "If-None-Match", "*")]
+    [InlineData("DELETE /v1/limits/l", "If-Match", "*")]
     [InlineData("POST /v1/queues/q/jobs", "If-None-Match", "*")]
     [InlineData("PATCH /v1/jobs/JOB", "If-None-Match", "*")]
     public Task NoWriteIgnoresACondition(string request, string header, string value) => LongJobNode.RunAsync(1, node =>

@@ -16,7 +16,7 @@ app.MapGet(
         http.User = new(new ClaimsIdentity([new Claim("tenant", tenant)]));
         if (action == "export")
             return (await client.EnqueueAsync(new Export(12), new() { Group = "customer-12" })).Id;
-        // paste csharp/enqueue.md: IsOutcomeUnknown
+        // paste csharp.md: IsOutcomeUnknown
         return "";
     }
 );

@@ -42,7 +42,7 @@ def export(job):
 def respond(action, signup_id):
     if action == "export":
         return client.enqueue("exports", 12, type="export", unique="customer-12", group="customer-12").id
-    # paste python/enqueue.md from try:: except raftqueue.OutcomeUnknownError
+    # paste python.md from try:: except raftqueue.OutcomeUnknownError
     return ""
 
 

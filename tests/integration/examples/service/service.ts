@@ -20,7 +20,7 @@ const shop = {
 async function respond(action: string, signupId: string) {
   const job = { type: "export", payload: 12, unique: { key: "customer-12" }, group: "customer-12" };
   if (action === "export") return (await client.enqueue("exports", job)).id;
-  // paste typescript/enqueue.md from try {: instanceof OutcomeUnknownError
+  // paste typescript.md from try {: instanceof OutcomeUnknownError
   return "";
 }
 

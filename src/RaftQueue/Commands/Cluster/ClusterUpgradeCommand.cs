@@ -22,6 +22,7 @@ internal static class ClusterUpgradeCommand
         "SQS sends to a missing queue fail with QueueDoesNotExist. Create the queue first, with CreateQueue.",
         "A running Hangfire job that is deleted stays deleted, and its continuations do not run. To run it, requeue it.",
         "An outbox row obeys the uniqueBy of its queue. To enqueue it regardless, give the row its own unique key.",
+        "A schedule's run waits while its queue is at maxJobs. To skip runs while one is unfinished, set overlap: skip.",
     ];
 
     private static readonly Option<bool> DryRun = new("--dry-run") { Description = "Only list what the upgrade changes." };

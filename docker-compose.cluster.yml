@@ -15,6 +15,8 @@ x-container: &container
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
+  # Docker's default never rotates logs, which could fill the disk that holds the jobs.
+  logging: { driver: local, options: { max-size: 10m, max-file: "5" } }
 
 x-client-environment: &client-environment
   RAFTQUEUE_SERVER: http://node1:8080,http://node2:8080,http://node3:8080

@@ -1,11 +1,20 @@
 # The sidebar of the site (`make site`). It must list every page in this folder. An entry's name defaults to the page's title.
-- name: Get started
+- name: Tutorial
   items:
     - href: README.md
-    - href: guides/how-jobs-work.md
+    - href: tutorial/how-jobs-work.md
+    - href: tutorial/job-options.md
+    - href: tutorial/schedules.md
+    - href: tutorial/order-and-limits.md
+    - href: tutorial/steps-and-waits.md
+    - href: tutorial/testing.md
+    - href: tutorial/deploying-changes.md
+    - href: tutorial/three-nodes.md
+    - href: tutorial/a-bad-day.md
+- name: Install and evaluate
+  items:
     - href: operations/installing.md
     - href: guides/embedded.md
-    - href: guides/dashboard-in-app.md
     - href: use-cases.md
     - href: ../samples/README.md
     - href: guides/migration/comparison.md
@@ -13,23 +22,10 @@
   items:
     - href: guides/csharp.md
       items:
-        - href: guides/csharp/common-tasks.md
-        - href: guides/csharp/enqueue.md
-        - href: guides/csharp/handlers.md
-        - href: guides/csharp/workers.md
-        - href: guides/csharp/declarations.md
-        - href: guides/csharp/long-jobs.md
         - href: guides/csharp/testing.md
-        - href: guides/csharp/configuration.md
         - href: guides/csharp/middleware.md
     - href: guides/typescript.md
       items:
-        - href: guides/typescript/enqueue.md
-        - href: guides/typescript/handlers.md
-        - href: guides/typescript/workers.md
-        - href: guides/typescript/long-jobs.md
-        - href: guides/typescript/configuration.md
-        - href: guides/typescript/managing.md
         - href: guides/typescript/types.md
         - href: guides/typescript/middleware.md
         - href: guides/typescript/testing.md
@@ -37,12 +33,6 @@
         - href: guides/typescript/nextjs.md
     - href: guides/python.md
       items:
-        - href: guides/python/enqueue.md
-        - href: guides/python/handlers.md
-        - href: guides/python/workers.md
-        - href: guides/python/long-jobs.md
-        - href: guides/python/configuration.md
-        - href: guides/python/managing.md
         - href: guides/python/tasks.md
         - href: guides/python/processes.md
         - href: guides/python/middleware.md
@@ -55,16 +45,13 @@
     - href: guides/unique-jobs.md
     - href: guides/workflows.md
     - href: guides/long-jobs.md
-    - href: guides/concurrent-steps.md
     - href: guides/sagas.md
     - href: guides/waiting.md
     - href: guides/limits.md
     - href: guides/groups.md
-    - href: guides/ordered-batches.md
     - href: guides/queues.md
     - href: guides/outbox.md
       items:
-        - href: guides/outbox/relay.md
     - href: guides/kafka.md
 - name: Inspect jobs and handle failures
   items:
@@ -72,7 +59,6 @@
     - href: guides/job-logs.md
     - href: guides/events.md
     - href: guides/dead-jobs.md
-    - href: guides/final-failures.md
     - href: operations/bulk-operations.md
 - name: Migrate to RaftQueue
   items:
@@ -103,7 +89,6 @@
     - href: operations/upgrading.md
     - href: operations/backup.md
     - href: operations/lost-majority.md
-    - href: operations/security-questions.md
     - href: operations/troubleshooting.md
     - href: guides/fault-injection-testing.md
 - name: Reference
@@ -124,32 +109,12 @@
         - href: http-api/schemas.md
     - href: reference/workers.md
     - href: reference/command.md
-    - href: reference/csharp.md
-    - href: reference/python.md
-    - href: reference/typescript.md
     - href: reference/hosts.md
-    - href: reference/schedules.md
-    - href: reference/outbox.md
-    - href: reference/kafka.md
-    - href: reference/job-logs.md
-    - href: reference/dashboard.md
-    - href: reference/tokens.md
-    - href: reference/quotas.md
-    - href: reference/shared-cluster.md
-    - href: reference/workflows.md
-    - href: reference/long-jobs.md
-    - href: reference/job-search.md
     - href: reference/values.md
     - href: operations/configuration.md
     - href: reference/consistency.md
       items:
         - href: reference/jobs/delivery.md
-        - href: reference/jobs/groups.md
-        - href: reference/jobs/limits.md
-        - href: reference/jobs/unique-jobs.md
-        - href: reference/jobs/dead-letters.md
-        - href: reference/jobs/bulk-operations.md
-        - href: reference/jobs/retention.md
         - href: reference/jobs/paths.md
         - href: reference/cluster/corruption.md
         - href: reference/cluster/lifecycle.md

@@ -3,12 +3,13 @@ using System.Text.RegularExpressions;
 namespace RaftQueue.Architecture.Tests;
 
 /// <summary>
-/// Checks that the tutorial stays short, and shows only code that is tested elsewhere. tests/integration/guides runs its
+/// Checks that the manual stays short, and its tutorial shows only code that is tested elsewhere. tests/integration/guides runs its
 /// <c>sh</c> blocks, and tests/integration/examples runs the blocks that have a language label.
 /// </summary>
 public sealed class TutorialTests
 {
     private const int MaxWords = 13_000;
+    private const int MaxManualWords = 115_000;
     private static readonly string Docs = Path.Combine(Repository.Root, "docs");
     private static readonly string[] Pages = Directory.GetFiles(Path.Combine(Docs, "tutorial"), "*.md");
 
@@ -19,6 +20,18 @@ public sealed class TutorialTests
         Assert.Equal(10, pages.Length);
         Assert.InRange(pages.Sum(page => Regex.Count(File.ReadAllText(page), @"\S+")), 1, MaxWords);
     }
+
+    [Fact]
+    public void TheHandwrittenManualIsShort() =>
+        Assert.InRange(
+            Directory
+                .EnumerateFiles(Docs, "*.md", SearchOption.AllDirectories)
+                .Select(File.ReadAllText)
+                .Where(page => !page.StartsWith("<!-- Generated", StringComparison.Ordinal))
+                .Sum(page => Regex.Count(page, @"\S+")),
+            1,
+            MaxManualWords
+        );
 
     [Fact]
     public void EveryCSharpBlockIsAnExcerptOfTheSample()

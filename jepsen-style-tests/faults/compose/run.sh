@@ -102,8 +102,7 @@ other_project_connects() {
 }
 
 log_rotation_applies() {
-  sed -i "/^x-container:/a\\$(grep '^  logging:' "$guide")" docker-compose.cluster.yml &&
-    docker compose up -d --wait >"$output" 2>&1 && docker inspect "$(container 1)" >"$output" &&
+  docker compose up -d --wait >"$output" 2>&1 && docker inspect "$(container 1)" >"$output" &&
     output_is '.[0].HostConfig.LogConfig.Config["max-size"]' '"10m"'
 }
 

@@ -59,7 +59,8 @@ internal sealed class ActiveRelay(
             if (retries && _retries.Finish(visited.FindAll(row => !IsForbidden(row.Queue))) && isAlmostDrained)
                 return _skippedQueues.Count == 0 ? true : throw _skippedQueues.Values.First().Error;
             bool hasCorrections = visited.Exists(row => row.IsFinished);
-            bool hasMore = isHealthy && (table.HasMore || _hasReleased || hasCorrections || isAlmostDrained);
+            bool hasConflicts = Array.Exists(rows, row => row.Conflict is not null);
+            bool hasMore = isHealthy && (table.HasMore || _hasReleased || hasCorrections || hasConflicts || isAlmostDrained);
             if (isFinishing && (!isHealthy || (!hasMore && rows.All(IsHandled))))
                 return true;
             if (!hasMore)

@@ -51,7 +51,7 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
                     row.HoldBehindEarlierRow();
                 else if (row.RejectionReason is not null)
                 {
-                    bool? isInGroup = row.HasGroup ? true : await hasDefaultGroup.Value.ConfigureAwait(false);
+                    bool? isInGroup = await IsInGroupAsync(row).ConfigureAwait(false);
                     row.RejectionReason += isInGroup is null ? UnknownDefaultGroup : "";
                     row.HoldAsRejected(isInGroup != false);
                     heldGroups.Add(row.Hold!);
@@ -67,6 +67,11 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
                     maxBatchSize = isDecided ? Math.Min(MaxBatchSize, 2 * maxBatchSize) : batch.Length / 2;
                     continue;
                 }
+                else if (row.Conflict is not null && await IsInGroupAsync(row).ConfigureAwait(false) != false)
+                {
+                    // Until the conflict is stored, another relay could enqueue the row after the later rows of its group.
+                    break;
+                }
 
                 i++;
             }
@@ -77,6 +82,8 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
         {
             return exception;
         }
+
+        Task<bool?> IsInGroupAsync(OutboxRow row) => row.HasGroup ? Task.FromResult<bool?>(true) : hasDefaultGroup.Value;
     }
 
     /// <summary>

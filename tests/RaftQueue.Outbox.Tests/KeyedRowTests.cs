@@ -39,6 +39,36 @@ public sealed class KeyedRowTests : IAsyncLifetime
         }
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task NoLaterRowOfAGroupIsSentUntilAConflictIsStored(bool isDefaultGroup)
+    {
+        if (isDefaultGroup)
+            await Queue.Client.Administration.PutQueueAsync("q", new() { Defaults = new() { Group = "g" } });
+        string group = isDefaultGroup ? "" : "\"group\":\"g\",";
+        OutboxRow[] rows =
+        [
+            .. "kkx".Select(
+                (key, i) =>
+                    new OutboxRow(
+                        i,
+                        $"{i}",
+                        "q",
+                        $$"""{{{group}}"unique":{"key":"{{key}}","onConflict":"reject"},"payload":{{i}}}"""
+                    )
+            ),
+        ];
+
+        var sender = new RowSender(Queue.Client, () => Task.FromResult(true));
+        Assert.Null(await sender.TrySendAsync(rows, CancellationToken.None, CancellationToken.None));
+        Assert.NotNull(rows[1].Conflict);
+        Assert.Equal([0], Queue.Payloads<int>("q"));
+
+        await RelayAsync(rows[2..]);
+        Assert.Equal([0, 2], Queue.Payloads<int>("q"));
+    }
+
     [Fact]
     public async Task ARowObeysItsQueuesUniqueBy()
     {

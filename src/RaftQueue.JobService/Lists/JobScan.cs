@@ -23,6 +23,7 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
     private JobPosition _after = cursor.NewestFirst ? default : cursor.Job;
     private JobPosition _before = cursor.NewestFirst ? cursor.Job : JobPosition.End;
     private bool _isTruncated;
+    private bool _hasGaps;
     private int _shard;
     private ShardSearch? _search;
 
@@ -38,7 +39,11 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
     {
         ShardId shard = _tree?.NextShard ?? shards[_shard];
         (ListedJob after, ListedJob before) = (_after.In(shard), _before.In(shard));
-        _search ??= new ShardSearch(cursor.NewestFirst ? limit : null);
+        _search ??= new ShardSearch(cursor.NewestFirst ? limit : null)
+        {
+            // Later pages come from one complete scan and its cached results.
+            FirstPage = cursor.Job == (cursor.NewestFirst ? JobPosition.End : default) ? new(limit, cursor.NewestFirst) : null,
+        };
         ReadOutcome read = await node.ReadAsync(
                 shard,
                 ReadConsistency.Stale,
@@ -54,6 +59,7 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
         if (_found.Count >= 2 * MaxResults)
             SortAndTruncate();
         _isTruncated |= _search.IsPartial;
+        _hasGaps |= _search is { IsDone: true, FirstPage.HasUnreadBlocks: true };
         if (_search.IsDone)
             (_shard, _search) = (_shard + 1, null);
         return true;
@@ -62,6 +68,8 @@ internal sealed class JobScan(Node node, SearchCriteria criteria, IReadOnlyList<
     public FoundJobs Result()
     {
         SortAndTruncate();
+        if (_hasGaps)
+            CollectionsMarshal.SetCount(_found, limit);
         return new FoundJobs(_found.ToArray(), IsComplete: !_isTruncated);
     }
 

@@ -386,6 +386,7 @@ internal sealed partial class Enqueues(
             ProducerSettings = spec.ProducerSettings,
         };
         var id = new JobId(job.Sequence, _state.Shard, slot);
+        _state.Ages.Add(slot, job);
         _state.Bytes.Add(job, QueueBytes.PerJob);
         _jobs.SetPayload(ref job, spec.PayloadKind, spec.Payload, district);
         RareFields rare = RareFields.Of(spec, key) with

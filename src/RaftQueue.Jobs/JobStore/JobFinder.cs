@@ -48,15 +48,42 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     /// <summary>Returns whether a step, which began at the given number of disk reads, must end.</summary>
     public bool IsSlow(long coldReadsBefore) => _pages.Counters.ColdReads - coldReadsBefore >= PagesPerStep;
 
-    /// <summary>Returns whether the candidates are too many for one step of <see cref="Find"/>, but few among all jobs.</summary>
-    public bool PrefersWalk(scoped in JobFilter filter)
+    /// <summary>Returns the cheapest way to reach all candidates of a filter.</summary>
+    public SearchPlan PlanFor(scoped in JobFilter filter)
     {
         QueueState? queue = null;
         if (!filter.Queue.IsEmpty && (queue = _queues.Find(filter.Queue)) is null)
-            return false;
+            return SearchPlan.Indexes;
         var search = new Search { Filter = filter, ColdReads = _pages.Counters.ColdReads };
         long max = _jobs.Count / MinSlotsPerCandidate;
-        return CountCandidates(search, queue, max) is > MaxIndexedJobs and long count && count <= max;
+        long count = CountCandidates(search, queue, Math.Max(max, MaxIndexedJobs));
+        return count <= MaxIndexedJobs ? SearchPlan.Indexes
+            : count <= max ? SearchPlan.Walk
+            : SearchPlan.Scan;
+    }
+
+    /// <summary>Writes the matches in one block of <see cref="SlotAges"/>, and returns the ages of all its jobs.</summary>
+    public AgeRange FindInBlock(scoped in JobFilter filter, int block, PooledBuffer into)
+    {
+        QueueState? queue = filter.Queue.IsEmpty ? null : _queues.Find(filter.Queue);
+        if (!filter.Queue.IsEmpty && queue is null)
+            return _state.Ages[block];
+        var search = new Search
+        {
+            Filter = filter,
+            Before = new(long.MaxValue, ulong.MaxValue, 0),
+            Into = into,
+        };
+        AgeRange ages = AgeRange.Empty;
+        long from = (long)block * SlotAges.SlotsPerBlock;
+        long last = Math.Min(from + SlotAges.SlotsPerBlock, _jobs.HighWater);
+        for (long slot; (slot = _jobs.Next(from, last)) != 0; from = slot)
+        {
+            readAhead.Search(from, slot, filter, queue);
+            ages = ages.With(Examine(ref search, queue, slot));
+        }
+
+        return ages;
     }
 
     /// <summary>Examines the next part of the candidate jobs, and writes a <see cref="ListedJob"/> for each match.</summary>

@@ -5,9 +5,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// One search of a shard, in steps between which entries are applied. It adds two ways to those of <see cref="JobFinder"/>: the
-/// newest jobs of a key come from the key's index, and candidates that are a small part of the shard come from a
-/// <see cref="QueueWalk"/>. A job may be reported more than once.
+/// One search of a shard, in steps between which entries are applied. It adds three ways to those of <see cref="JobFinder"/>:
+/// the newest jobs of a key come from the key's index, candidates that are a small part of the shard come from a
+/// <see cref="QueueWalk"/>, and the first page of a large part from <see cref="FirstPage"/>. A job may be reported more than once.
 /// </summary>
 /// <param name="newestWanted">If only this number of the newest jobs is needed, that number.</param>
 public sealed class ShardSearch(int? newestWanted)
@@ -20,9 +20,12 @@ public sealed class ShardSearch(int? newestWanted)
     private ListedJob _after;
     private ListedJob _before;
 
+    /// <summary>Set if the search has no bounds, and only needs its first page.</summary>
+    public FirstPageSearch? FirstPage { get; init; }
+
     public bool IsDone { get; private set; }
 
-    /// <summary>Whether the search has stopped after the wanted number of jobs, so that older ones may exist.</summary>
+    /// <summary>Whether the search has stopped after the wanted number of jobs, so that further ones may exist.</summary>
     public bool IsPartial { get; private set; }
 
     /// <summary>How much of the search is done, if it is a scan of all slots, and otherwise 0.</summary>
@@ -42,11 +45,21 @@ public sealed class ShardSearch(int? newestWanted)
     {
         state.Pages.BeginStep();
         (_after, _before) = (after, before);
-        if (_from is null && _walk is null)
+        bool findsFirstPage = FirstPage is { HasBegun: true };
+        if (_from is null && _walk is null && !findsFirstPage)
         {
             if (IsDone = IsPartial = TryFindNewestOfKey(state, finder, filter, into))
                 return;
-            _walk = finder.PrefersWalk(filter) ? new Walk() : null;
+            SearchPlan plan = finder.PlanFor(filter);
+            _walk = plan == SearchPlan.Walk ? new Walk() : null;
+            findsFirstPage = plan == SearchPlan.Scan && !filter.HasText;
+        }
+
+        if (findsFirstPage && FirstPage is not null)
+        {
+            IsDone = FirstPage.Step(state, finder, filter, into);
+            IsPartial = IsDone && FirstPage.HasUnreadBlocks;
+            return;
         }
 
         if (

@@ -74,6 +74,7 @@ internal sealed class ShardState
         Caller = new CurrentCaller(this);
         Text = new TextMatcher(this);
         DeadDependents = new DeadDependents(this);
+        Ages = new SlotAges(Jobs.HighWater);
         Shard = new ShardId(root.Shard);
         Events = new RecentEvents(new LogIndex(root.AppliedIndex));
         _readyUnlinks = new RecentUnlinks(new LogIndex(root.AppliedIndex));
@@ -122,6 +123,8 @@ internal sealed class ShardState
     public Dependencies Dependencies { get; }
 
     public DeadDependents DeadDependents { get; }
+
+    public SlotAges Ages { get; }
 
     public Successors Successors { get; }
 

@@ -70,6 +70,21 @@ public sealed class IndexedSelectionTests : IDisposable
     private JobState StateOf(JobId id) => _shard.Replica.Snapshot(id)!.State;
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void TheFirstPageOfALargeQueueReadsFewJobs(bool newestFirst)
+    {
+        Begin(version: 5);
+        long before = _shard.Store.ProgressCounter;
+        List<ulong> found = [];
+        for (var search = new ShardSearch(null) { FirstPage = new(50, newestFirst) }; !search.IsDone; )
+            found.AddRange(_shard.Store.Step(search, new ModelFilter { Queue = "q" }));
+
+        Assert.InRange(_shard.Store.ProgressCounter - before, 50, Others / 10);
+        Assert.InRange(found.Count, 50, Others / 10);
+    }
+
+    [Theory]
     [InlineData(4, false)]
     [InlineData(5, true)]
     public void TheNewestJobOfAMuchUsedKeyIsInTheIndex(byte version, bool isQuick)

@@ -269,8 +269,9 @@ public sealed class ScheduleTests : IDisposable
         Assert.Equal(Start + (2 * Minute), _shard.Store.ScheduleOverdueSinceMs);
         _shard.Run(CommandType.Ack, Bodies.Ack(_shard.Lease("a")));
 
-        // A run that found its queue full does not wait for the next occurrence.
-        Advance(skipsOverlap ? Minute : Minute / 2);
+        // The postponed runs need room too.
+        _shard.Run(CommandType.PutQueue, Bodies.PutQueue("a", replaceAll: true, new SettingsPatch().Write));
+        Advance(Minute);
         Assert.Equal(long.MaxValue, _shard.Store.ScheduleOverdueSinceMs);
     }
 

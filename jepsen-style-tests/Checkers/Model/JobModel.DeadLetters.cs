@@ -71,6 +71,12 @@ public sealed partial class JobModel
             return;
         }
 
+        if (job.IsReplacement)
+        {
+            Coverage.Add("versions that stayed out of the dead letter queue");
+            return;
+        }
+
         if (job.IsExternal)
         {
             Coverage.Add("external jobs that stayed out of the dead letter queue");

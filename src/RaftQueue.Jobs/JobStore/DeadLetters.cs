@@ -27,6 +27,9 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
             return;
         if (MemoryMarshal.Cast<byte, ulong>(DiedIn(queue, job)).Contains(StableHash.Hash64(name)))
             return;
+        // A copy holds no key, so it could be returned and run after a later version.
+        if (_state.Gates.RunsLatestVersionLast && job.IsReplacement)
+            return;
         if (!_state.IsOwn(name))
         {
             // The message holds its own copy of the job, so it is delivered even if the job is deleted. The target shard is left

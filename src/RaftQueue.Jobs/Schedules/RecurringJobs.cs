@@ -216,10 +216,17 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
         _timers.Flush();
     }
 
-    private static long RetryDelayMs(in ScheduleRecord schedule) =>
-        schedule.Error.IsQuotaExceeded() || schedule.Error == ResultCode.QueueFull
-            ? Math.Clamp((schedule.ErrorAtMs - schedule.Times[0]) / LatenessPerRetry, RetryMs, MaxRetryMs)
-            : RetryMs;
+    private long RetryDelayMs(in ScheduleRecord schedule)
+    {
+        if (!schedule.Error.IsQuotaExceeded() && schedule.Error != ResultCode.QueueFull)
+            return RetryMs;
+        long latenessMs = schedule.ErrorAtMs - schedule.Times[0];
+
+        // Each attempt may find room for only one job, so attempts must be more frequent than occurrences.
+        if (_state.Gates.CatchesUpPostponedRuns && schedule.Count > 1)
+            latenessMs = Math.Min(latenessMs, schedule.Times[1] - schedule.Times[0]);
+        return Math.Clamp(latenessMs / LatenessPerRetry, RetryMs, MaxRetryMs);
+    }
 
     private void Remove(long slot)
     {

@@ -145,6 +145,9 @@ public readonly record struct VersionGates(byte ClusterVersion)
     /// <summary>Whether an occurrence waits for room in a queue that has reached its maximum number of jobs.</summary>
     public bool PostponesRunsAtFullQueues => ClusterVersion >= SafeDefaultsVersion;
 
+    /// <summary>Whether a postponed schedule is retried often enough to catch up with its occurrences.</summary>
+    public bool CatchesUpPostponedRuns => ClusterVersion >= SafeDefaultsVersion;
+
     /// <summary>Whether a schedule can enqueue its past occurrences.</summary>
     public bool HasBackfill => ClusterVersion >= SafeDefaultsVersion;
 

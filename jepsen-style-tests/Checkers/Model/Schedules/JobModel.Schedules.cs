@@ -192,6 +192,8 @@ public sealed partial class JobModel
                 schedule.Error.IsQuotaExceeded() || schedule.Error == ResultCode.QueueFull
                     ? schedule.ErrorAt!.Value - schedule.Times[0]
                     : 0;
+            if (Gates.PromisesSafeDefaults && schedule.Times is [var first, var second, ..])
+                lateMs = Math.Min(lateMs, second - first);
             UpdateTimer(schedule, schedule.ErrorAt!.Value + Math.Clamp(lateMs / 16, RetryPostponedMs, 60_000));
         }
     }

@@ -15,6 +15,7 @@ internal static class ClusterUpgradeCommand
         "Dead jobs stay until they are retried or deleted. To keep removing them, set DefaultKeepDeadMs or keepDeadMs.",
         "A job that succeeds with unread messages stays like a dead job. List them with 'raftqueue jobs --unread-messages'.",
         "onConflict: replace runs a new job after a running one. To drop the new job instead, do not set onConflict.",
+        "A job with onConflict: replace stays out of dead letter queues. Also watch its own queue for dead jobs.",
         "uniqueBy also compares types, and whole payloads if a field is missing. To deduplicate across types, set a unique key.",
         "A job with steps or another resume state stays out of dead letter queues. Also watch its own queue for dead jobs.",
         "A PATCH of such a job's payload fails with 409. Add \"resumeState\": null, or --clear-resume-state.",

@@ -49,6 +49,23 @@ public sealed class KeptJobTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
+    public Task TheLatestVersionRunsLastDespiteADeadLetterQueue(int shards) => RunAsync(shards, node =>
+        {
+            const string Replace = "'unique':{'key':'k','onConflict':'replace'}";
+            node.Ok("PUT /v1/queues/$a", "{'deadLetterQueue':'$b'}");
+            string first = node.Enqueue("$a", $"'payload':1,{Replace}");
+            node.Accepted("nack", node.Lease("$a"), "'dead':true");
+            node.Enqueue("$a", $"'payload':2,{Replace}");
+            Assert.Equal("2", node.Drain("$a"));
+
+            node.Ok("POST /v1/jobs/bulk", "{'filter':{'queue':'$b'},'action':'return'}");
+            node.Ok("POST /v1/queues/$a/redrive");
+            Assert.Equal(("", "dead/nacked"), (node.Drain("$a"), node.State(first)));
+        });
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
     public Task ASagaStaysInItsQueueDespiteADeadLetterQueue(int shards) => RunAsync(shards, node =>
         {
             node.Ok("PUT /v1/queues/$a", "{'deadLetterQueue':'$b'}");

@@ -1,6 +1,7 @@
-.PHONY: help build test soak lint audit format golden docs site sim bench release
+.PHONY: help build test soak lint audit format golden docs site sim bench packages release
 SIM ?= --minutes 5
 SYSTEMS ?= linux-x64 linux-arm64 osx-arm64 win-x64
+PACKAGES_DIRECTORY ?= out/packages
 RELEASE_DIRECTORY ?= out/release
 BENCH ?= cycle --connections 16 --batch 100 --seconds 8
 
@@ -45,6 +46,9 @@ sim: ## injects random faults in virtual time; to replay one seed: make sim SIM=
 
 bench: ## load-tests the cluster of 'raftqueue dev'; for another workload: make bench BENCH="enqueue --batch 1"
 	dotnet run -c Release --project src/RaftQueue -- bench $(BENCH)
+
+packages: ## builds the NuGet libraries, the .NET tools, the wheel and the npm archive in out/packages
+	packaging/packages.sh "$(PACKAGES_DIRECTORY)"
 
 release: ## builds all artifacts of a release in out/release; for fewer systems: make release SYSTEMS=linux-x64
 	packaging/release.sh "$(RELEASE_DIRECTORY)" $(SYSTEMS)

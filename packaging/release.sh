@@ -9,7 +9,7 @@ destination="$(realpath -m "${1:?usage: release.sh DIRECTORY SYSTEM…}")"
 systems=("${@:2}")
 cd "$(dirname "$0")/.."
 
-need() { command -v "$1" >/dev/null || { echo "release: '$1' is not on the PATH; install ${2:-$1}" >&2 && exit 1; }; }
+need() { command -v "$1" >/dev/null || { echo "packaging: '$1' is not on the PATH; install ${2:-$1}" >&2 && exit 1; }; }
 need dotnet "the .NET 11 SDK"
 need helm "Helm, for example conda-forge's kubernetes-helm"
 need npm "Node.js 26 or later with npm"
@@ -27,8 +27,6 @@ for field in version appVersion; do
   found="$(helm show chart "$chart" | sed -n "s/^$field: //p")"
   [ "$found" = "$version" ] || die "$field in $chart/Chart.yaml is '$found', but the program's version is $version"
 done
-"$python" -c 'import setuptools, wheel' && "$python" -m pip --version >/dev/null ||
-  die "install pip, setuptools and wheel for $python, or set PYTHON"
 revision="$(git describe --always --dirty --abbrev=40 --exclude '*')" || die "a release is built from a Git clone"
 docker info >/dev/null 2>&1 || die "cannot reach a Docker engine; start one, or check 'docker info'"
 base="${RAFTQUEUE_BASE:-$(sed -n 's/^ARG BASE=//p' Dockerfile)}"
@@ -78,15 +76,7 @@ image() { # gives the Dockerfile an SDK image that already contains the program,
 }
 
 helm package "$chart" --destination "$out" >/dev/null
-pack_wheel
-# shellcheck disable=SC2013 # project names have no spaces
-for project in $(grep -l '<IsPackable>true' src/*/*.csproj | cut -d/ -f2); do
-  echo "== package $project"
-  dotnet build "src/$project" -c Release -v q -nologo
-  pack "$project"
-done
-echo "== npm package"
-pack_npm
+packaging/packages.sh "$out"
 echo "== SBOMs"
 embedded="$(embedded_components)"
 sbom RaftQueue raftqueue "$embedded"

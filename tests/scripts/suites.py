@@ -24,7 +24,7 @@ RELEASE_SOAK_MINUTES = 60
 PRODUCT = """
     src clients/python/src clients/python/pyproject.toml clients/typescript/src clients/typescript/*.json
     clients/typescript/build.mjs cluster-config packaging Dockerfile .dockerignore docker-compose.cluster.yml Directory.*
-    global.json :!*.md
+    global.json package.json :!*.md
 """
 HEADER = "| Suite | Result | Duration | Checks | Fresh seeds | Failed runs before |\n| --- | --- | ---: | ---: | ---: | ---: |\n"
 

@@ -28,9 +28,7 @@ install_by_guide() { # install_by_guide online|offline HEADING
 # The README's PATH points into the source tree, so that line is left out.
 first_job="$(shell_blocks README.md "Call the HTTP API" | grep -v '^export PATH' | with_expectations)"
 
-runs_first_job() { # runs_first_job [COMMANDS]: runs the commands against `raftqueue dev`, by default those of the README
-  offline "raftqueue dev & bash ../first-job.sh $(printf %q "${1:-$first_job}")"
-}
+runs_first_job() { offline "raftqueue dev & bash ../first-job.sh $(printf %q "$first_job")"; }
 
 reports_version() { offline "raftqueue --version" && grep -qxE "$version(\+[0-9a-f]+)?" "$scratch/output"; }
 
@@ -49,52 +47,4 @@ check_archive() {
   check "the archive has the license and the notices" \
     has_notices "$home/raftqueue-$version-$native_system" Npgsql Preact Microsoft.NETCore.App Microsoft.AspNetCore.App
   check "the executable runs the README's first job" runs_first_job
-}
-
-# Needs the executable that check_archive has installed. The virtual environment gets pip and aiohttp from Debian's packages.
-check_wheel() {
-  local commands activate=". venv/bin/activate"
-  commands="$(shell_blocks docs/operations/installing.md "Install the Python package")"
-  check "the wheel is installed as the guide describes" \
-    offline "python3 -m venv --without-pip --system-site-packages venv; $activate; ${commands:-false}"
-  check "the wheel has the license and is marked as typed" \
-    offline "ls venv/lib/*/site-packages/raftqueue/py.typed; find venv -path '*/raftqueue-*/LICENSE' | grep ."
-  cp tests/integration/release/first_job.py "$home"
-  check "the wheel enqueues and handles the first job" runs_first_job "$activate; python3 first_job.py"
-}
-
-check_tool() {
-  new_home
-  check "the .NET tool is installed as the guide describes" install_by_guide offline "Install the .NET tool"
-  check "the tool reports version $version" reports_version
-  check "the tool has the license and the notices" \
-    has_notices "$home/.dotnet/tools/.store/raftqueue/$version/raftqueue/$version" Npgsql Preact
-  check "the tool runs the README's first job" runs_first_job
-}
-
-create_tested_application() {
-  local commands
-  commands="$(shell_blocks docs/operations/installing.md "Reference the libraries")" &&
-    cp tests/integration/release/Tested.cs "$home" &&
-    online "dotnet new console -o tested --no-restore; cd tested; $commands
-      dotnet add package RaftQueue.Testing --version $version
-      mv ../Tested.cs Program.cs && dotnet build -warnaserror -o ../built"
-}
-
-prints_only() { offline "$2" && [ "$(cat "$scratch/output")" = "$1" ]; } # prints_only TEXT COMMANDS
-
-check_test_queue() {
-  new_home
-  check "a new project references the test queue" create_tested_application
-  check "the test queue runs a scheduled job, and prints nothing itself" prints_only Succeeded "dotnet built/tested.dll"
-}
-
-check_npm_package() {
-  new_home
-  install_by_guide offline "Install the executable" || abort "the executable is installed" "$scratch/output"
-  ln -sf "$(command -v node)" "$(command -v npm)" "$home/.local/bin"
-  cp tests/integration/release/first-job.mjs "$home"
-  check "the npm package is installed as the guide describes" install_by_guide offline "Install the npm package"
-  check "the npm package has the license" cmp LICENSE "$home/node_modules/raftqueue/LICENSE"
-  check "the npm package enqueues and handles the first job" runs_first_job "node first-job.mjs"
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Runs `make release` for this machine's system, installs each artifact into an empty environment as docs/operations/installing.md
-# describes, and runs the README's first job on it. The release compiles everything, so only `make soak` runs this suite.
+# Runs `make release` for this machine's system, installs the executable, the image and the chart as docs/operations/installing.md
+# describes, and runs the README's first job. The release compiles everything, so only `make soak` runs this suite. The suite
+# "packages" installs the other artifacts.
 #
 # Needs root, make, gcc, curl, jq, unzip, npm, docker, debootstrap if there is no base image, and helm or micromamba. Removes the
 # image that it builds. Ends with "N passed, N failed".
@@ -43,39 +44,18 @@ fails_with_another_chart_version() (
 # shellcheck disable=SC2010 # the names of artifacts have no special characters
 checksums_cover_every_file() { diff <(ls "$out" | grep -vx SHA256SUMS) <(cut -c 67- "$out/SHA256SUMS") >"$scratch/output"; }
 
-is_complete_package() { # is_complete_package FILE: has the metadata, and its RaftQueue dependencies are in the release
-  local unpacked="$scratch/unpacked" element dependency
-  rm -rf "$unpacked" && quietly unzip -q "$1" -d "$unpacked" || return 1
-  for element in description tags license readme copyright authors; do
-    [ -n "$(nuspec_value "$unpacked" "$element")" ] || { echo "<$element> is missing" >"$scratch/output"; return 1; }
-  done
-  # shellcheck disable=SC2013 # package names have no spaces
-  for dependency in $(sed -n 's/.*<dependency id="\(RaftQueue[^"]*\)" version="\([^"]*\)".*/\1.\2/p' "$unpacked"/*.nuspec); do
-    [[ $dependency == *".[$version]" ]] || { echo "$dependency is not an exact version" >"$scratch/output"; return 1; }
-    quietly ls "$out/${dependency//[][]/}.nupkg" || return 1
-  done
-}
-
 sbom_lists() { # sbom_lists PROGRAM COMPONENT…: also checks that the dependency graph refers only to listed components
   quietly jq -e '($ARGS.positional - [.components[].name] == [])
     and ([.dependencies[] | .ref, .dependsOn[]] - [.metadata.component, .components[] | .["bom-ref"]] == [])' \
     "$out/$1-$version.cdx.json" --args "${@:2}"
 }
 
-create_application() {
-  cp tests/integration/release/Program.cs "$home" &&
-    online "dotnet new console -o app --no-restore" || return 1
-  local commands
-  commands="$(shell_blocks docs/operations/installing.md "Reference the libraries")" &&
-    online "cd app; $commands
-      for library in Client Hangfire Outbox.EntityFrameworkCore Testing; do
-        dotnet add package RaftQueue.\$library --version $version
-      done
-      mv ../Program.cs . && dotnet build -o ../built"
-}
-
 libraries_embed_their_sources() {
-  cp tests/integration/release/Symbols.cs "$home" && online "dotnet run Symbols.cs -- built/RaftQueue.*.dll"
+  cp tests/integration/release/Symbols.cs "$home" &&
+    online 'for library in release/RaftQueue.{AspNetCore,Client,Embedded,Extensions,Hangfire,Outbox,Testing}.*.nupkg; do
+        unzip -qoj "$library" "lib/*.dll" -d libraries
+      done
+      dotnet run Symbols.cs -- libraries/RaftQueue.*.dll'
 }
 
 load_image() {
@@ -117,9 +97,7 @@ release || abort "make release succeeds" "$scratch/output"
 new_home
 check "the checksums match" install_by_guide offline "Verify the files"
 check "the checksums cover every file" checksums_cover_every_file
-for package in RaftQueue{,.AspNetCore,.Client,.Embedded,.Extensions.Hosting,.Hangfire,.Kafka,.Outbox,.Outbox.EntityFrameworkCore,.Testing}; do
-  check "the package $package is complete" is_complete_package "$out/$package.$version.nupkg"
-done
+check "the release has the wheel and the npm package" quietly ls "$out"/*.whl "$out/raftqueue-$version-npm.tgz"
 check "the SBOM lists the packages, the runtime and the dashboard's libraries" \
   sbom_lists raftqueue Npgsql Cronos "Microsoft."{NETCore,AspNetCore}".App.Runtime.$native_system" preact htm uplot \
     @dagrejs/{dagre,graphlib}
@@ -127,15 +105,7 @@ check "the Kafka tool has its own SBOM" sbom_lists raftqueue-kafka Confluent.Kaf
 check "the chart deploys the image of the release" chart_uses_image
 
 check_archive
-check_wheel
-check "a new project references the libraries as the guide describes" create_application
-check "the project enqueues and handles the first job" runs_first_job "dotnet built/app.dll"
 check "the libraries embed their symbols and sources, without this machine's paths" libraries_embed_their_sources
-check_test_queue
-check_npm_package
-check_tool
-check "the Kafka tool is installed" install_by_guide offline "Install the Kafka tool"
-check "the Kafka tool starts" offline "raftqueue-kafka --help"
 
 check "the image is loaded as the guide describes" load_image
 check "the image is labeled with its version" has_label version "$version"

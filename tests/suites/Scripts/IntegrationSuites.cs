@@ -32,7 +32,7 @@ public sealed class IntegrationSuites(ITestOutputHelper output) : ScriptSuite(ou
     public void Recovery() => Script("tests/integration/recovery/run.sh", needs: "curl python3");
 
     [Fact, Suite("release", Tier.All)]
-    public void Release() => Script("tests/integration/release/run.sh", needs: "root curl jq unzip");
+    public void Release() => Script("tests/integration/release/run.sh", needs: "root curl jq");
 
     [Fact, Suite("release-full", Tier.Soak)]
     public void ReleaseFull() => Script("tests/integration/release/full.sh", needs: $"{Docker} make gcc unzip npm");

@@ -1,10 +1,10 @@
-// Uses the released RaftQueue.Testing package. A cron schedule and a named limit reach the bundled server and its dependencies.
+// Uses RaftQueue.Testing. A cron schedule and a named limit reach the bundled server and its dependencies.
 using Microsoft.Extensions.DependencyInjection;
 using RaftQueue.Client;
 using RaftQueue.Testing;
 
 await using ServiceProvider services = new ServiceCollection()
-    .AddJobHandler<string, MailHandler>("mail")
+    .AddJobHandler<string, EmptyHandler>("mail")
     .AddTestQueue()
     .BuildServiceProvider();
 TestQueue queue = services.GetRequiredService<TestQueue>();
@@ -15,7 +15,7 @@ await queue.Client.Administration.RunScheduleAsync("yearly");
 await queue.RunDueJobsAsync();
 Console.WriteLine(queue.Jobs[0].State);
 
-internal sealed class MailHandler : IJobHandler<string>
+internal sealed class EmptyHandler : IJobHandler<string>
 {
     public Task HandleAsync(string job, JobContext context, CancellationToken cancellationToken) => Task.CompletedTask;
 }

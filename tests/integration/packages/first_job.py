@@ -1,4 +1,4 @@
-"""Enqueues and handles one job with the installed wheel."""
+"""Enqueues and handles one job with the installed package."""
 
 import raftqueue
 

@@ -5,14 +5,15 @@ using Hangfire;
 using Hangfire.Common;
 using RaftQueue.Client;
 using RaftQueue.Client.Models;
+using RaftQueue.Client.Workers;
 
 namespace RaftQueue.Hangfire;
 
 /// <summary>
 /// A job's parameters, including Hangfire's retry count. A worker cannot change the payload of a job that it fails or releases,
-/// so the parameters that were set after creation are saved in the last line of the attempt's error or reason. That line is
-/// written atomically with the outcome and arrives with the next lease. An attempt that is running, has succeeded or has crashed
-/// has no such line, so a run also makes a <see cref="ParameterSnapshot"/>.
+/// so the parameters that were set after creation are saved with the outcome, and arrive with the next lease. Hangfire's own are
+/// in the last line of the attempt's error or reason, where releases up to 1.2 put all of them. The application's are only in a
+/// <see cref="ParameterSnapshot"/>, because a token needs no permission for payloads to read an error.
 /// </summary>
 /// <remarks>
 /// The attempt number cannot serve as the retry count, because it also counts expired leases. A reschedule could replace the
@@ -68,6 +69,8 @@ internal sealed class JobParameters
         Dictionary<string, int> edits = payload?.Edits ?? [];
         _saved = new(StringComparer.Ordinal);
         Attempt? ended = job.Attempts.LastOrDefault(each => Parse(each.Error ?? each.Reason) is not null);
+        // A cursor that precedes the line still has the private parameters.
+        Restore(ParameterSnapshot.CursorOf(job)?.Parameters, edits);
         Restore(Parse(ended?.Error ?? ended?.Reason), edits);
         foreach (Dictionary<string, string?> parameters in ParameterSnapshot.After(ended, job))
             Restore(parameters, edits);
@@ -80,6 +83,16 @@ internal sealed class JobParameters
         else if (job.Dependencies is [{ State: JobState.Dead or JobState.Cancelled } parent])
             _initial["AntecedentException"] = Parse(parent.Error)?.GetValueOrDefault(DeletionCause)
                 ?? Serialize(new ExceptionInfo(new OperationCanceledException()));
+    }
+
+    /// <summary>Whether a run has set a parameter that may contain a secret.</summary>
+    public bool HasPrivate
+    {
+        get
+        {
+            lock (_lock)
+                return !_saved.Keys.All(IsPublic);
+        }
     }
 
     public static string Serialize(object value) => SerializationHelper.Serialize(value, SerializationOption.User);
@@ -146,22 +159,33 @@ internal sealed class JobParameters
     }
 
     /// <summary>
-    /// Appends the saved parameters to an error or a reason, which is shortened so that they are not truncated.
+    /// Makes a failure or a release save the parameters. Returns its error or reason with the public ones, shortened so that they
+    /// are not truncated.
     /// </summary>
-    public string AppendTo(string text, ExceptionInfo? deletionCause = null)
+    public string SaveWith(RunningJob running, string text, ExceptionInfo? deletionCause = null)
     {
         Dictionary<string, string?> saved;
         lock (_lock)
-            saved = new(_saved, StringComparer.Ordinal);
+            saved = _saved.Where(each => IsPublic(each.Key)).ToDictionary(StringComparer.Ordinal);
         if (deletionCause is not null)
             saved[DeletionCause] = Abbreviate(deletionCause);
-        string line = saved.Count == 0 ? "" : Marker + JsonSerializer.Serialize(saved, JobPayload.Json);
+        if (HasPrivate)
+            running.SetResumeState(ToSnapshot(running.Job).ToResumeState(running.Job));
+        // Even an empty line shows that the attempt's progress is outdated.
+        string line = saved.Count == 0 && !HasPrivate ? "" : Marker + JsonSerializer.Serialize(saved, JobPayload.Json);
         byte[] bytes = Encoding.UTF8.GetBytes(text);
         int length = Math.Min(bytes.Length, MaxErrorBytes - Encoding.UTF8.GetByteCount(line));
         while (length < bytes.Length && (bytes[length] & 0xC0) == 0x80)
             length--; // Do not cut within a character.
         return Encoding.UTF8.GetString(bytes, 0, length) + line;
     }
+
+    /// <summary>
+    /// Returns whether Hangfire or this storage sets the parameter. These must need no resume state, which would keep every
+    /// failed job out of its dead letter queue.
+    /// </summary>
+    private static bool IsPublic(string name) =>
+        name is "RetryCount" or "CurrentCulture" or "CurrentUICulture" or Time or OriginalQueue or WaitingState or SeenEdit;
 
     /// <summary>Serializes an exception, or only its type and the start of its message if it does not fit.</summary>
     private static string Abbreviate(ExceptionInfo cause)

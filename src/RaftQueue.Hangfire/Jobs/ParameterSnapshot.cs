@@ -6,7 +6,8 @@ namespace RaftQueue.Hangfire;
 
 /// <summary>
 /// The parameters that runs have set, as saved during an attempt. They are the job's progress, which outlasts a success but not
-/// the next lease, and a cursor in its resume state, which outlasts a crash but not a success.
+/// the next lease, and a cursor in its resume state, which outlasts a crash but not a success. The server hides the progress
+/// along with the payload, and recognizes it by its first two members.
 /// </summary>
 /// <param name="StartedAt">The start of the attempt, in a cursor. Numbers do not order attempts, because they repeat.</param>
 internal sealed record ParameterSnapshot(int Attempt, Dictionary<string, string?> Parameters, DateTimeOffset? StartedAt = null)
@@ -15,7 +16,7 @@ internal sealed record ParameterSnapshot(int Attempt, Dictionary<string, string?
     public static IEnumerable<Dictionary<string, string?>> After(Attempt? ended, JobInfo job)
     {
         if (
-            Parse<ResumeState>(job.ResumeState)?.Cursors.Parameters is { } cursor
+            CursorOf(job) is { } cursor
             && (ended is null || (cursor.StartedAt > ended.StartedAt && cursor.StartedAt >= ended.EndedAt))
         )
             yield return cursor.Parameters;
@@ -24,6 +25,8 @@ internal sealed record ParameterSnapshot(int Attempt, Dictionary<string, string?
         )
             yield return progress.Parameters;
     }
+
+    public static ParameterSnapshot? CursorOf(JobInfo job) => Parse<ResumeState>(job.ResumeState)?.Cursors.Parameters;
 
     public JsonText ToProgress() => JsonText.From(this, JobPayload.Json);
 

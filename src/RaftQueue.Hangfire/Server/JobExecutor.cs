@@ -70,9 +70,9 @@ internal sealed class JobExecutor : IDisposable
         JobPayload? payload = JobPayload.Parse(running.Job.Payload?.Text);
         JobData data = StoredJob.DataOf(running.Job, payload);
         if (data.LoadException is not null && payload?.HasKnownMethod() == true)
-            return FailUnreadable(running.Job, payload, data.LoadException.InnerException!);
+            return FailUnreadable(running, payload, data.LoadException.InnerException!);
         if (payload is null || data.LoadException is not null)
-            return ReleaseUnloadable(running.Job, payload, data.LoadException!.InnerException!);
+            return ReleaseUnloadable(running, payload, data.LoadException!.InnerException!);
         var leased = new LeasedJob(running, payload, data, cancellationToken);
         if (await CheckParentAsync(leased, data.Job).ConfigureAwait(false) is { } withoutRun)
             return withoutRun;
@@ -84,12 +84,12 @@ internal sealed class JobExecutor : IDisposable
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested && !leased.IsAborted)
         {
-            return JobOutcome.Release(reason: leased.Parameters.AppendTo("The application is stopping."));
+            return JobOutcome.Release(reason: leased.SaveParametersWith("The application is stopping."));
         }
         catch (Exception exception) when (leased.LastChange is null && !leased.IsAborted)
         {
             // A filter has thrown before the job started. The next attempt needs the parameters to run that filter again.
-            return JobOutcome.Failed(leased.Parameters.AppendTo(exception.ToString()));
+            return JobOutcome.Failed(leased.SaveParametersWith(exception.ToString()));
         }
         finally
         {
@@ -113,7 +113,7 @@ internal sealed class JobExecutor : IDisposable
         )
         {
             return JobOutcome.Dead(
-                leased.Parameters.AppendTo(
+                leased.SaveParametersWith(
                     $"[FromResult] needs the result of job {parent.Id}, which the cluster rejected. Keep large results in your "
                         + "database and return their id, or raise the setting Limits:ResultBytes on all nodes."
                 )
@@ -138,7 +138,7 @@ internal sealed class JobExecutor : IDisposable
         TimeSpan delay = UnknownJobs.GetReleaseDelay(leased.Job);
         return JobOutcome.ReleaseUnstarted(
             delay < MaxParentCheckInterval ? delay : MaxParentCheckInterval,
-            leased.Parameters.AppendTo(reason)
+            leased.SaveParametersWith(reason)
         );
     }
 
@@ -162,21 +162,22 @@ internal sealed class JobExecutor : IDisposable
     {
         StateChange change = leased.LastChange!;
         IState state = change.State!;
+        WarnOfIgnoredSettings(leased.Job, change);
+        if (state is SucceededState)
+            return await SucceedAsync(leased, ResultOf(state)).ConfigureAwait(false);
         FailedState? failure = change.Traversed.Append(state).OfType<FailedState>().LastOrDefault();
-        string text = leased.Parameters.AppendTo(
+        string text = leased.SaveParametersWith(
             failure?.Exception.ToString() ?? state.Reason ?? state.Name,
             (state as DeletedState)?.ExceptionInfo
         );
-        WarnOfIgnoredSettings(leased.Job, change);
         return state switch
         {
-            SucceededState => await SucceedAsync(leased, ResultOf(state)).ConfigureAwait(false),
             FailedState => JobOutcome.Dead(text),
             DeletedState => await DeleteAsync(leased.Job, text).ConfigureAwait(false),
             EnqueuedState or ScheduledState => failure is null
                 ? JobOutcome.Release(StateChange.DelayOf(state), text)
                 : JobOutcome.Failed(text, StateChange.DelayOf(state)),
-            ProcessingState => JobOutcome.Failed(leased.Parameters.AppendTo("The job threw a JobAbortedException.")),
+            ProcessingState => JobOutcome.Failed(leased.SaveParametersWith("The job threw a JobAbortedException.")),
             _ => JobOutcome.Dead($"{Unsupported.State(state.Name, "after a job has running").Message}\n{failure?.Exception}"),
         };
     }
@@ -235,17 +236,19 @@ internal sealed class JobExecutor : IDisposable
     }
 
     /// <summary>No filter runs without the arguments, so this method applies the number of retries itself.</summary>
-    private static JobOutcome FailUnreadable(JobInfo job, JobPayload payload, Exception cause)
+    private static JobOutcome FailUnreadable(RunningJob running, JobPayload payload, Exception cause)
     {
-        string error = new JobParameters(job, payload).AppendTo(cause.ToString());
+        JobInfo job = running.Job;
+        string error = new JobParameters(job, payload).SaveWith(running, cause.ToString());
         return job.Failures < job.MaxAttempts - JobCreation.SpareAttempts ? JobOutcome.Failed(error) : JobOutcome.Dead(error);
     }
 
     /// <summary>
     /// Leaves a job to a worker that can run it, such as a newer version of the application or another handler.
     /// </summary>
-    private JobOutcome ReleaseUnloadable(JobInfo job, JobPayload? payload, Exception cause)
+    private JobOutcome ReleaseUnloadable(RunningJob running, JobPayload? payload, Exception cause)
     {
+        JobInfo job = running.Job;
         var parameters = new JobParameters(job, payload);
         if (
             payload?.Recurring is { } recurring
@@ -254,12 +257,12 @@ internal sealed class JobExecutor : IDisposable
         )
         {
             string error = $"No worker can load the recurring job {recurring.Id}. Update or remove it. {cause.Message}";
-            return JobOutcome.Dead(parameters.AppendTo(error));
+            return JobOutcome.Dead(parameters.SaveWith(running, error));
         }
 
         string reason = $"The worker cannot load the job, and releases it for other workers: {cause.Message}";
         WarnOnce(job, reason, key: "unloadable");
-        return JobOutcome.ReleaseUnstarted(UnknownJobs.GetReleaseDelay(job), parameters.AppendTo(reason));
+        return JobOutcome.ReleaseUnstarted(UnknownJobs.GetReleaseDelay(job), parameters.SaveWith(running, reason));
     }
 
     private void WarnOnce(JobInfo job, string message, string? key = null)

@@ -100,21 +100,28 @@ internal sealed class LeasedJob(RunningJob running, JobPayload payload, JobData 
         }
     }
 
+    /// <inheritdoc cref="JobParameters.SaveWith"/>
+    public string SaveParametersWith(string text, ExceptionInfo? deletionCause = null) =>
+        Parameters.SaveWith(running, text, deletionCause);
+
     /// <summary>Saves the parameters as a <see cref="ParameterSnapshot"/>, unless they are saved already.</summary>
     public async Task SaveParametersAsync(RaftQueueClient client)
     {
         Extend report;
         lock (_progressLock)
         {
+            // A success clears the resume state, which has the parameters of earlier attempts.
+            if (Parameters.HasPrivate)
+                running.Progress ??= Parameters.ToSnapshot(Job).ToProgress();
             if (running.Progress == _savedProgress)
                 return;
             report = running.NewReport(Job.Lease!.Remaining!.Value, running.Progress);
             if (IsPerforming)
-                report = report with
-                {
-                    ResumeState = Parameters.ToSnapshot(Job).ToResumeState(Job),
-                    ResumeSequence = report.ProgressSequence,
-                };
+            {
+                // The worker numbers the write, because the cluster would ignore the outcome's state if its number were lower.
+                JsonText state = Parameters.ToSnapshot(Job).ToResumeState(Job);
+                report = report with { ResumeState = state, ResumeSequence = running.GetOrCreateState().Set(() => state) };
+            }
         }
 
         string problem;
@@ -123,6 +130,8 @@ internal sealed class LeasedJob(RunningJob running, JobPayload payload, JobData 
             LeaseResult result = await client.Leases.ExtendAsync(report).ConfigureAwait(false);
             if (result.Status == LeaseStatus.Ok)
             {
+                if (report.ResumeSequence is { } sequence)
+                    running.GetOrCreateState().Confirm(sequence, document: null);
                 lock (_progressLock)
                     _savedProgress = report.Progress;
                 return;

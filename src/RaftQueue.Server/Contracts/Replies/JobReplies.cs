@@ -230,7 +230,9 @@ public static class JobReplies
         return TryWriteDependents(reply, shard, job);
     }
 
-    /// <summary>Removes the result, the resume state, and a unique key that <c>uniqueBy</c> may have derived.</summary>
+    /// <summary>
+    /// Removes the result, the resume state, a unique key that <c>uniqueBy</c> may have derived, and Hangfire's job parameters.
+    /// </summary>
     private static void Hide(ReplyWriter reply, scoped ref JobView job)
     {
         reply.Member("payloadHidden"u8, true);
@@ -238,6 +240,13 @@ public static class JobReplies
         job.ResumeState = default;
         if (JobFilter.MayBeDerivedKey(job.UniqueKey))
             job.UniqueKey = default;
+        // The Hangfire adapter keeps them in the progress, because a success clears the resume state.
+        ReadOnlySpan<byte> start = "{\"attempt\":"u8;
+        if (
+            job.Progress.StartsWith(start)
+            && job.Progress[start.Length..].TrimStart("0123456789"u8).StartsWith(",\"parameters\":{"u8)
+        )
+            job.Progress = default;
     }
 
     /// <summary>

@@ -90,7 +90,7 @@ internal sealed record NodeParts(
         shared.Network = peers.Network;
         shared.Process = environment.Random.NextUInt64();
         replica.Bootstrap = new BootstrapRounds(shared, directory.Files, directory.Shards);
-        replica.Identity = new ClusterIdentity(shared, checkpoints, directory.Files);
+        replica.Identity = new ClusterIdentity(shared, checkpoints, directory.Files, new(checkpoints, directory.Files));
         replica.Hashes = new StateHashWatch(shared, directory.Files);
         foreach (ShardApply shard in applies)
             ReportCheckpoints(directory.Files[shard.Shard], shard, replica.Hashes);

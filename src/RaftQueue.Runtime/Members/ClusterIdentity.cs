@@ -9,7 +9,7 @@ namespace RaftQueue.Runtime;
 /// Knows which cluster this node belongs to, and which peers belong to another one with the same name. Runs on the replica loop
 /// unless noted otherwise. See docs/decisions/0054-one-cluster.md.
 /// </summary>
-internal sealed class ClusterIdentity(NodeShared node, CheckpointLoop checkpoints, CheckpointFiles files)
+internal sealed class ClusterIdentity(NodeShared node, CheckpointLoop checkpoints, CheckpointFiles files, StrayMarkers markers)
 {
     public const string WarningCode = "other_cluster";
 
@@ -19,9 +19,11 @@ internal sealed class ClusterIdentity(NodeShared node, CheckpointLoop checkpoint
     /// <summary>Rejected peers are dialed every two seconds, so one that was not seen for this long has stopped.</summary>
     private const long ForgetAfterMs = 30_000;
 
-    private readonly SortedDictionary<NodeId, (bool ListsThisNode, long SeenAtMs)> _others = [];
+    private readonly SortedDictionary<NodeId, (bool ListsThisNode, long SeenAtMs)> _others = new(
+        markers.Witnesses.ToDictionary(static peer => peer, static _ => (true, 0L))
+    );
     private ulong _foundingId = files.Disk.ListFiles(files.DirectoryOf(default)).Select(IdIn).DefaultIfEmpty().Max();
-    private volatile bool _isStray;
+    private volatile bool _isStray = markers.Witnesses.Length > 0;
 
     /// <summary>This node's committed <see cref="MemberInfo.FoundingId"/>, or 0 if it knows none. Thread-safe.</summary>
     public ulong FoundingId => Volatile.Read(ref _foundingId);
@@ -88,7 +90,7 @@ internal sealed class ClusterIdentity(NodeShared node, CheckpointLoop checkpoint
             loop.MembershipChanged();
         }
 
-        if (_others.Count == 0 && !_isStray)
+        if (_others.Count == 0 && !_isStray && markers.Witnesses.Length == 0)
             return;
         // A stray node must not resume confirming jobs merely because the other cluster is down.
         foreach (NodeId peer in _others.Keys.Where(peer => !_isStray && nowMs - _others[peer].SeenAtMs > ForgetAfterMs).ToList())
@@ -103,6 +105,7 @@ internal sealed class ClusterIdentity(NodeShared node, CheckpointLoop checkpoint
         // An old machine proves nothing if its cluster does not expect this node, or if its successor is connected.
         NodeId[] witnesses = [.. _others.Keys.Where(peer => _others[peer].ListsThisNode && !IsOfOwnCluster(loop, peer))];
         _isStray = 2 * witnesses.Count(members.Contains) > members.Count || (IsOnlyVoter(membership) && witnesses.Length > 0);
+        markers.Save(_isStray ? witnesses : []);
     }
 
     private bool IsOnlyVoter(MembershipRecord membership) =>

@@ -185,6 +185,34 @@ public sealed class ClusterIdentityTests
         }
     }
 
+    [Fact]
+    public void AStrayNodeStaysStrayAcrossRestartsUntilItsWitnessMatches()
+    {
+        using var cluster = new SimulatedCluster(1, shards: 1, seed: 4);
+        cluster.StartAll();
+        AwaitOneId(cluster);
+        NodeParts parts = cluster[1].Node!.Parts;
+        Handshake own = new PeerEvents(parts.Shared, parts.Replica, _ => { }).OurHandshake(default);
+        Handshake real = own with { Node = new NodeId(2), ListsTarget = true };
+        parts.Replica.Post(now => parts.Replica.Identity.OtherClusterFound(real, now / 1000));
+        cluster.RunFor(5_000);
+        foreach (int restart in (int[])[1, 2])
+        {
+            Restart(cluster, cluster[1], isWiped: false);
+            Assert.True(cluster[1].Node!.IsStray, $"at restart {restart}");
+            cluster.RunFor(40_000);
+            Assert.Equal(NotAppliedReason.Stray, cluster.Enqueue(cluster[1], "mail", "1").Reason);
+            Assert.Equal(1, cluster[1].Node!.Status().OtherClusterNodes);
+        }
+
+        ReplicaLoop replica = cluster[1].Node!.Parts.Replica;
+        replica.Post(_ => replica.Identity.Connected(real.Node));
+        cluster.RunFor(5_000);
+        Restart(cluster, cluster[1], isWiped: false);
+        Assert.False(cluster[1].Node!.IsStray);
+        AwaitOneId(cluster);
+    }
+
     /// <summary>A leader of release 1.1 has no id, so its connection is accepted.</summary>
     [Fact]
     public void AnOnlyVoterIgnoresTheLeaderOfAnotherCluster()

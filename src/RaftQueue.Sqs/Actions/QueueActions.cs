@@ -142,7 +142,7 @@ internal static class QueueActions
     /// linearizable read.
     /// </summary>
     public static Task MakePermanentAsync(ActionContext context, QueueState queue) =>
-        queue.IsPermanent || !context.Caller.Has(Roles.Enqueue | Roles.Work | Roles.Operate)
+        queue.IsPermanent || !MakesPermanent(context.Caller)
             ? Task.CompletedTask
             : context.Cluster.ConfigureQueueAsync(
                 context.Caller,
@@ -150,6 +150,8 @@ internal static class QueueActions
                 SettingsPatch.EmptyDefaults(),
                 context.CallerGone
             );
+
+    public static bool MakesPermanent(Caller caller) => caller.Has(Roles.Enqueue | Roles.Work | Roles.Operate);
 
     private static Action<ReplyWriter> AddressOf(ActionContext context, byte[] queue) =>
         reply => reply.Text("QueueUrl", QueueAddress.Of(context.Request.BaseAddress, Encoding.ASCII.GetString(queue)));

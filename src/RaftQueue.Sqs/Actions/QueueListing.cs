@@ -19,14 +19,19 @@ internal static class QueueListing
     /// Lists queues and makes them permanent. That requires a leader, so without one only the queues that are already permanent
     /// are listed. The action does not fail in that case, because Celery calls it on startup and exits on an error.
     /// </summary>
+    /// <remarks>
+    /// Without a prefix, the caller has shown no interest in a temporary queue, so it is omitted instead of kept forever. Celery
+    /// then lists again with its queue's name as the prefix.
+    /// </remarks>
     public static async Task<Action<ReplyWriter>> ListAsync(ActionContext context)
     {
         string prefix = context.Fields.Text("QueueNamePrefix") ?? "";
         bool isCurrent = await TryBrieflyAsync(context, static brief =>
             brief.Cluster.Requests.TryCatchUpAsync(brief.Caller, brief.CallerGone)
         );
+        bool listsTemporary = isCurrent && (prefix.Length > 0 || !QueueActions.MakesPermanent(context.Caller));
         (List<QueueState> queues, string? next) = await ReadPageAsync(context, queue =>
-            queue.Name.StartsWith(prefix, StringComparison.Ordinal) && (isCurrent || queue.IsPermanent)
+            queue.Name.StartsWith(prefix, StringComparison.Ordinal) && (listsTemporary || queue.IsPermanent)
         );
         QueueState[] implicitQueues = [.. queues.Where(static queue => !queue.IsPermanent)];
         int permanentCount = 0;

@@ -211,7 +211,7 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
         Assert.Equal("ResourceNotFoundException", await _operator.CallAsync("CancelMessageMoveTask", task).ErrorAsync());
     }
 
-    /// <summary>Celery lists the queues at startup, and creates a queue only if it is not listed.</summary>
+    /// <summary>Celery lists all queues, then those with its queue's name, and creates the queue only if it is in neither.</summary>
     [Fact]
     public async Task ProducersAndWorkersListTheirOwnQueues()
     {
@@ -220,8 +220,9 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
         foreach (HttpClient client in new[] { _producer, _worker })
         {
             Reply listing = await client.JsonAsync("ListQueues", """{"QueueNamePrefix":""}""");
-            Assert.Contains("/my-listed", listing.Text, StringComparison.Ordinal);
             Assert.DoesNotContain("their-", listing.Text, StringComparison.Ordinal);
+            listing = await client.JsonAsync("ListQueues", """{"QueueNamePrefix":"my-listed"}""");
+            Assert.Contains("/my-listed", listing.Text, StringComparison.Ordinal);
             Assert.Equal("1", await client.AttributeAsync("my-listed", "ApproximateNumberOfMessages"));
         }
 
@@ -231,13 +232,14 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
     [Theory]
     [InlineData("GetQueueUrl", "QueueName")]
     [InlineData("ListQueues", "QueueNamePrefix")]
-    public async Task TheReadRoleDoesNotMakeAQueuePermanent(string action, string field)
+    [InlineData("ListQueues", "QueueNamePrefix", "")]
+    public async Task TheReadRoleDoesNotMakeAQueuePermanent(string action, string field, string? value = null)
     {
         string queue = $"my-implicit-{action}";
         await _producer.PostAsync($"/v1/queues/{queue}/jobs", "{}");
         Assert.Contains(
             queue,
-            (await _reader.JsonAsync(action, $$"""{"{{field}}":"{{queue}}"}""")).Text,
+            (await _reader.JsonAsync(action, $$"""{"{{field}}":"{{value ?? queue}}"}""")).Text,
             StringComparison.Ordinal
         );
         Assert.Empty((await _admin.GetReplyAsync($"/v1/queues/{queue}")).Json["settings"]?.AsObject() ?? []);

@@ -15,19 +15,19 @@ public sealed class OutageTests
         await nodes.StartAsync(1);
         await nodes.StartAsync(2);
         HttpClient http = nodes.Http;
-        await http.CreateQueueAsync("permanent");
+        await http.CreateQueueAsync("is-permanent");
         // The listing needs many rounds of replication for this many implicit queues.
         foreach (int[] chunk in Enumerable.Range(0, 2000).Chunk(100))
             await Task.WhenAll(chunk.Select(i => http.PostAsync($"/v1/queues/implicit-{i:D4}/jobs", "{}")));
 
-        Task<Reply> listing = http.JsonAsync("ListQueues", "{}");
+        Task<Reply> listing = http.JsonAsync("ListQueues", """{"QueueNamePrefix":"i"}""");
         while (!listing.IsCompleted && !await IsPermanentAsync("implicit-0000"))
             await Task.Yield();
         await nodes.StopAsync(2);
         Reply listed = await listing;
         Assert.True(listed.Status == 200, listed.Text);
         string[] names = [.. listed.Json["QueueUrls"]!.AsArray().Select(url => url!.ToString().Split('/')[^1])];
-        Assert.Contains("permanent", names);
+        Assert.Contains("is-permanent", names);
         foreach (string name in names.TakeLast(2))
             Assert.True(await IsPermanentAsync(name), name);
 

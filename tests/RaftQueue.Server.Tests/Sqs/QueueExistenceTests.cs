@@ -45,6 +45,20 @@ public sealed class QueueExistenceTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Theory]
+    [InlineData("{}")]
+    [InlineData("""{"QueueNamePrefix":""}""")]
+    public async Task AListingWithoutAPrefixLeavesTemporaryQueuesAlone(string request)
+    {
+        string queue = $"temporary-{Guid.NewGuid():N}";
+        await _http.PostAsync($"/v1/queues/{queue}/jobs", "{}");
+        await _http.CreateQueueAsync("lasting");
+        string listing = (await _http.JsonAsync("ListQueues", request)).Text;
+        Assert.Empty((await _http.GetReplyAsync($"/v1/queues/{queue}")).Json["settings"]?.AsObject() ?? []);
+        Assert.DoesNotContain(queue, listing, StringComparison.Ordinal);
+        Assert.Contains(_http.AddressOf("lasting"), listing, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("VisibilityTimeout", "60", "600")]
     [InlineData("VisibilityTimeout", null, "600")]
     [InlineData("DelaySeconds", null, "5")]

@@ -265,6 +265,7 @@ public sealed partial class TeamIsolationTests(TeamIsolationTests.Teams teams)
         ];
         foreach ((string action, object body) in requests)
             Assert.EndsWith("#AccessDenied", await SqsErrorAsync(Red, action, body), StringComparison.Ordinal);
+        await teams.SqsAsync(Red, "GetQueueUrl", new { QueueName = own });
         Assert.Contains(own, (await teams.SqsAsync(Red, "ListQueues", new { })).Text, StringComparison.Ordinal);
     }
 

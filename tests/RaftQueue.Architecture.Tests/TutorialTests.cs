@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace RaftQueue.Architecture.Tests;
 
 /// <summary>
-/// Checks that the manual stays short, and its tutorial shows only code that is tested elsewhere. tests/integration/guides runs its
-/// <c>sh</c> blocks, and tests/integration/examples runs the blocks that have a language label.
+/// Checks that the manual stays short, and its tutorial shows only code that is tested elsewhere. tests/integration/guides runs
+/// its <c>sh</c> blocks, and tests/integration/examples runs the blocks that have a language label.
 /// </summary>
 public sealed class TutorialTests
 {

@@ -152,7 +152,7 @@ check "the container sees the jobs" printed '^mail +100 '
 check "a service of another project sees the jobs" other_project_connects
 follow "read the logs"
 check "the node's messages are printed" printed 'leads term'
-check "the guide's log rotation applies to the nodes" log_rotation_applies
+check "the nodes rotate their logs" log_rotation_applies
 
 follow "kill the leader"
 check "another node leads" leader_is_not 1

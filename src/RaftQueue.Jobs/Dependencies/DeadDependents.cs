@@ -18,7 +18,7 @@ internal sealed class DeadDependents(ShardState state)
     /// <summary>The jobs that may have become orphans, or ceased to be, since the last read.</summary>
     private readonly HashSet<JobId> _unchecked = [];
 
-    /// <summary>The continuation of <see cref="JobFinder.FindDeadDependents"/>. The jobs up to this position are counted.</summary>
+    /// <summary>The position up to which <see cref="JobFinder.FindDeadDependents"/> has counted the jobs.</summary>
     private long _scanned;
 
     /// <summary>May include deleted queues.</summary>

@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>Sets or deletes a named limit: <c>[ envelope, name, limit|nil ; condition ]</c>. See <see cref="Jobs.Limit"/>.</summary>
+/// <summary>Sets or deletes a named <see cref="Jobs.Limit"/>: <c>[ envelope, name, limit|nil ; condition ]</c>.</summary>
 public ref struct PutLimitCommand
 {
     private const int RequiredFields = 3;

@@ -20,7 +20,7 @@ public sealed class FirstPageSearch(int size, bool newestFirst)
 
     internal bool HasBegun => _blocks is not null;
 
-    /// <summary>Writes a <see cref="ListedJob"/> for each match in the next blocks, and returns whether the page is complete.</summary>
+    /// <summary>Writes a <see cref="ListedJob"/> for each match in the next blocks, and returns whether it is done.</summary>
     internal bool Step(ShardState state, JobFinder finder, scoped in JobFilter filter, PooledBuffer into)
     {
         SlotAges ages = state.Ages;

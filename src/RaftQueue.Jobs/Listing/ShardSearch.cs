@@ -7,7 +7,7 @@ namespace RaftQueue.Jobs;
 /// <summary>
 /// One search of a shard, in steps between which entries are applied. It adds three ways to those of <see cref="JobFinder"/>:
 /// the newest jobs of a key come from the key's index, candidates that are a small part of the shard come from a
-/// <see cref="QueueWalk"/>, and the first page of a large part from <see cref="FirstPage"/>. A job may be reported more than once.
+/// <see cref="QueueWalk"/>, and the first page of a large part from <see cref="FirstPage"/>. A job may be reported repeatedly.
 /// </summary>
 /// <param name="newestWanted">If only this number of the newest jobs is needed, that number.</param>
 public sealed class ShardSearch(int? newestWanted)

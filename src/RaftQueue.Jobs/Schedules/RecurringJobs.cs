@@ -17,8 +17,8 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
     private const long RetryMs = 1_000;
 
     /// <summary>
-    /// A run that a quota or a full queue has refused is tried again after its lateness divided by this number, but at least once in
-    /// <see cref="MaxRetryMs"/>. No entry of this shard need mark the moment at which it fits.
+    /// A run that a quota or a full queue has refused is tried again after its lateness divided by this number, but at least
+    /// once in <see cref="MaxRetryMs"/>. No entry of this shard need mark the moment at which it fits.
     /// </summary>
     private const long LatenessPerRetry = 16;
 

@@ -1,6 +1,7 @@
 # Shared by packages.sh, release.sh and the release suites, which source it from the repository root and call its functions with
 # `set -e`. The functions need programs that are already built, and write artifacts to $out and temporary files to $work.
 version="$(sed -n 's|.*<Version>\(.*\)</Version>.*|\1|p' Directory.Build.props)"
+# shellcheck disable=SC2034 # packages.sh does not use it
 native_system="linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')"
 dashboard_licenses=src/RaftQueue.Server/Dashboard/lib/LICENSES.txt
 { read -r nuget_cache && read -r runtime_version; } < <(
@@ -39,7 +40,7 @@ third_party_notices() { # third_party_notices PROJECT [RUNTIME-PACK-DIRECTORY…
 
 compress() { # compress DIRECTORY-IN-WORK
   case "$1" in
-    *-win-*) (cd "$work" && zip -qrX "$out/$1.zip" "$1") ;;
+    *-win-*) (cd "${work:?}" && zip -qrX "$out/$1.zip" "$1") ;;
     *) tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner -czf "$out/$1.tar.gz" "$1" ;;
   esac
 }

@@ -11,20 +11,6 @@ namespace RaftQueue.Jobs;
 internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues) : JobStorePart(state)
 {
     /// <summary>
-    /// The minimum time between two attempts at a postponed run. Setting its timer can itself fill the state again, which must
-    /// not cause a stream of ticks.
-    /// </summary>
-    private const long RetryMs = 1_000;
-
-    /// <summary>
-    /// A run that a quota or a full queue has refused is tried again after its lateness divided by this number, but at least
-    /// once in <see cref="MaxRetryMs"/>. No entry of this shard need mark the moment at which it fits.
-    /// </summary>
-    private const long LatenessPerRetry = 16;
-
-    private const long MaxRetryMs = 60_000;
-
-    /// <summary>
     /// Whether any schedule is running out of precomputed run times, so that the leader must add more
     /// (<see cref="CommandType.ScheduleTimes"/>).
     /// </summary>
@@ -210,22 +196,14 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
                 break;
             ScheduleRecord schedule = _schedules.Load(slot);
             _schedules.SetPostponed(slot, ref schedule, false);
-            _schedules.Save(slot, ref schedule, notBeforeMs: schedule.ErrorAtMs + RetryDelayMs(schedule));
+            _schedules.Save(
+                slot,
+                ref schedule,
+                notBeforeMs: schedule.ErrorAtMs + PostponedRuns.RetryDelayMs(schedule, _state.Gates)
+            );
         }
 
         _timers.Flush();
-    }
-
-    private long RetryDelayMs(in ScheduleRecord schedule)
-    {
-        if (!schedule.Error.IsQuotaExceeded() && schedule.Error != ResultCode.QueueFull)
-            return RetryMs;
-        long latenessMs = schedule.ErrorAtMs - schedule.Times[0];
-
-        // Each attempt may find room for only one job, so attempts must be more frequent than occurrences.
-        if (_state.Gates.CatchesUpPostponedRuns && schedule.Count > 1)
-            latenessMs = Math.Min(latenessMs, schedule.Times[1] - schedule.Times[0]);
-        return Math.Clamp(latenessMs / LatenessPerRetry, RetryMs, MaxRetryMs);
     }
 
     private void Remove(long slot)

@@ -211,7 +211,7 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
         Assert.Equal("ResourceNotFoundException", await _operator.CallAsync("CancelMessageMoveTask", task).ErrorAsync());
     }
 
-    /// <summary>Celery lists all queues, then those with its queue's name, and creates the queue only if it is in neither.</summary>
+    /// <summary>Celery lists all queues, then those with its queue's name, and creates it only if it is in neither.</summary>
     [Fact]
     public async Task ProducersAndWorkersListTheirOwnQueues()
     {

@@ -99,14 +99,7 @@ internal static partial class CommandText
                 Require.Readable(PutQueueCommand.TryRead(frame.Body, out PutQueueCommand put));
                 return model.PutQueue(Text(put.Queue), put.ReplaceAll, ModelMap.Read(put.Settings), KeyOf(put.Envelope));
             case CommandType.PutLimit:
-                Require.Readable(PutLimitCommand.TryRead(frame.Body, out PutLimitCommand limit));
-                return model.PutLimit(
-                    Text(limit.Name),
-                    limit.Limit,
-                    KeyOf(limit.Envelope),
-                    limit.Envelope.Claim,
-                    limit.Condition
-                );
+                return PutLimit(model, frame.Body);
             case CommandType.ClaimName or CommandType.MovedSchedule or CommandType.LimitChanged:
                 return OnName(model, type, frame.Body);
             case (>= CommandType.PutSchedule and <= CommandType.RunSchedule) or CommandType.BackfillSchedule:
@@ -312,6 +305,12 @@ internal static partial class CommandText
         while (command.TryNext(out Dependency one))
             jobs.Add((one.Sequence, one.Number));
         return model.Await(command.Shard, jobs, KeyOf(command.Envelope), command.Mode);
+    }
+
+    private static string PutLimit(JobModel model, ReadOnlySpan<byte> body)
+    {
+        Require.Readable(PutLimitCommand.TryRead(body, out PutLimitCommand put));
+        return model.PutLimit(Text(put.Name), put.Limit, KeyOf(put.Envelope), put.Envelope.Claim, put.Condition);
     }
 
     private static string OnName(JobModel model, CommandType type, ReadOnlySpan<byte> body)

@@ -1,6 +1,6 @@
 """Joins the code blocks of a guide that follow a label such as **Python** into one program, and runs it.
 
-The program begins with the setup in docs/tutorial/how-jobs-work.md and with stubs/GUIDE.*, which represents the reader's own code.
+The program begins with the setup in docs/tutorial/how-jobs-work.md and with stubs/GUIDE.*, which stands for the reader's code.
 Its workers run in the background. It must reach its last statement, and print the TEXT of every comment "=> TEXT".
 
 If setup/GUIDE.sh exists, it runs first, and its output and comments count as the program's. Its comment "The example never ends"

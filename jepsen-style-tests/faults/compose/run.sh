@@ -198,13 +198,14 @@ step "header: the five-node command works after the nodes were removed" "$(heade
 check "five nodes are voters" has_voters '[1,2,3,4,5]'
 
 run "$(block "$guide" $((blocks_run + 2)))"
-check "a restore without a backup creates nothing" test ! -e backup.rq
+check "a restore without a backup creates nothing" test ! -e backups/backup.rq
 follow "back up"
 check "a job is enqueued after the backup" at 3 enqueue mail 0
-chmod 600 backup.rq
+check "other users cannot reach the backup" test "$(stat -c %a backups)" = 700
+chmod 600 backups/backup.rq
 run "$(block "$guide" $((blocks_run + 1)))"
 check "a restore from an unreadable file deletes nothing" has_jobs ready 104 1
-chmod 644 backup.rq
+chmod 644 backups/backup.rq
 follow "restore"
 check "three nodes are voters" has_voters '[1,2,3]'
 check "the cluster has the 103 jobs of the backup" has_jobs ready 103 1 2 3

@@ -347,7 +347,7 @@ public sealed partial class JobModel
         EndAttempt(job, by, AttemptOutcome.Succeeded, null);
         job.Version--;
         job.Result = item.Text;
-        List<ModelMailbox.Message> unread = job.Mailbox.Unread(job.ResumeState);
+        List<ModelMailbox.Message> unread = job.Mailbox.Unread(job.ResumeState, Gates.KeepsSkippedMessages);
         if (unread.Count > 0 && Gates.WarnsOfUnreadMessages)
             AppendLog(job, item with { Logs = [ModelMailbox.WarningOf(unread)] }, endsLease: true);
         job.UnreadMessages = Gates.KeepsUnreadMessages ? unread.Count : 0;

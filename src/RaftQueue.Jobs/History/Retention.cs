@@ -13,10 +13,13 @@ namespace RaftQueue.Jobs;
 internal sealed class Retention(ShardState state, OrderedTree kept)
 {
     /// <summary>Returns the period for which a job that finishes now is retained.</summary>
-    public long PeriodMs(in JobRecord job, scoped in RareFields rare, bool isKeptAsDead)
+    public long PeriodMs(in JobRecord job, scoped in RareFields rare, JobState end, bool isKeptAsDead)
     {
         long deadMs = rare.KeepDeadMs ?? state.Settings.DefaultKeepDeadMs;
         long finishedMs = rare.KeepMs ?? state.Settings.DefaultKeepMs;
+        // The job that needs an event's result may start to wait for it long after the event.
+        if (end == JobState.Succeeded && rare is { IsExternal: true, KeepMs: null } && state.Gates.KeepsCompletedEvents)
+            finishedMs = Math.Max(finishedMs, state.Settings.DefaultKeepDeadMs);
         return job.HasUnreadMessages ? Math.Max(deadMs, finishedMs)
             : isKeptAsDead ? deadMs
             : finishedMs;

@@ -244,7 +244,7 @@ internal sealed class JobCommands(
     private void ReturnToHistory(QueueState queue, long slot, ref JobRecord job)
     {
         states.Leave(queue, slot, ref job);
-        job.Time = _entry.Now + _state.Retention.PeriodMs(job, _jobs.Rare(job), isKeptAsDead: false);
+        job.Time = _entry.Now + _state.Retention.PeriodMs(job, _jobs.Rare(job), job.State, isKeptAsDead: false);
         _state.History.Resize(queue, job, previousBytes: 0);
         states.EnterFinished(queue, slot, ref job);
         lifecycle.ScheduleTrim(queue);

@@ -155,7 +155,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         if (state == JobState.Dead)
             TallyOf(queue, rare)?.Add(Measure.Dead);
         bool isKeptAsDead = state == JobState.Dead || job.WasCreatedCancelled;
-        job.Time = _entry.Now + _state.Retention.PeriodMs(job, rare, isKeptAsDead);
+        job.Time = _entry.Now + _state.Retention.PeriodMs(job, rare, state, isKeptAsDead);
         if (rare is { IsExternal: true, WindowEndMs: { } windowEndMs })
             job.Time = Math.Max(job.Time, windowEndMs);
         // A dead job is retained much longer than the other jobs in its page. Move its data elsewhere, so that it does not keep

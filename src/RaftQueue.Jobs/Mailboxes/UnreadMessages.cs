@@ -9,7 +9,7 @@ namespace RaftQueue.Jobs;
 /// <summary>
 /// Marks a job that succeeds with unread messages, and warns in its log. A worker cannot, because a message may arrive just
 /// before its ack. But it stores each receive before the handler continues, so the resume state shows which messages were read:
-/// <c>{ "receives": { NAME: { "message": "paid", "index" or "skipped": 0 } } }</c>. A state of any other form has read none.
+/// <c>{ "receives": { NAME: { "message": "paid", "index": 1, "skipped": 0 } } }</c>. A state of any other form has read none.
 /// </summary>
 internal sealed class UnreadMessages(ShardState state) : JobStorePart(state)
 {
@@ -21,8 +21,19 @@ internal sealed class UnreadMessages(ShardState state) : JobStorePart(state)
     {
         if (_state.Mailboxes.Find(job) is not { Entries: [_, ..] entries } mailbox)
             return;
-        Dictionary<ulong, int> lastRead = LastReadIndexes(_jobs.ReadBlob(_jobs.Run.ResumeState));
-        List<Mailbox.Entry> unread = entries.FindAll(entry => entry.Index > lastRead.GetValueOrDefault(entry.NameHash, -1));
+        Dictionary<ulong, int> lastRead = [];
+        HashSet<(ulong NameHash, int Index)> skipped = [];
+        foreach ((ulong name, int index, int skippedIndex) in ReadReceives(_jobs.ReadBlob(_jobs.Run.ResumeState)))
+        {
+            int last = _state.Gates.KeepsSkippedMessages ? index : Math.Max(index, skippedIndex);
+            lastRead[name] = Math.Max(last, lastRead.GetValueOrDefault(name, -1));
+            if (_state.Gates.KeepsSkippedMessages)
+                skipped.Add((name, skippedIndex));
+        }
+
+        List<Mailbox.Entry> unread = entries.FindAll(entry =>
+            entry.Index > lastRead.GetValueOrDefault(entry.NameHash, -1) || skipped.Contains((entry.NameHash, entry.Index))
+        );
         if (unread is not [var first, ..])
             return;
         if (_state.Gates.KeepsUnreadMessages)
@@ -53,53 +64,52 @@ internal sealed class UnreadMessages(ShardState state) : JobStorePart(state)
         return Encoding.UTF8.GetString(message.Name);
     }
 
-    /// <summary>Returns the highest index that was read or skipped, by the hash of the message's name.</summary>
-    private Dictionary<ulong, int> LastReadIndexes(ReadOnlySpan<byte> json)
+    private List<Receive> ReadReceives(ReadOnlySpan<byte> json)
     {
-        Dictionary<ulong, int> lastRead = [];
+        List<Receive> receives = [];
         _entry.Work.AddParsed(json.Length);
         try
         {
             var reader = new Utf8JsonReader(json, PointerResolver.ReaderOptions);
             if (json.IsEmpty || !reader.Read() || reader.TokenType != JsonTokenType.StartObject)
-                return lastRead;
+                return receives;
             for (; NextMember(ref reader, out ReadOnlySpan<byte> section); reader.Skip())
             {
                 if (!section.SequenceEqual("receives"u8) || reader.TokenType != JsonTokenType.StartObject)
                     continue;
                 for (; NextMember(ref reader, out _); reader.Skip())
                 {
-                    if (
-                        reader.TokenType == JsonTokenType.StartObject
-                        && ReadReceive(ref reader) is (not 0 and var name, var index)
-                    )
-                        lastRead[name] = Math.Max(index, lastRead.GetValueOrDefault(name, -1));
+                    if (reader.TokenType == JsonTokenType.StartObject && ReadReceive(ref reader) is { NameHash: not 0 } receive)
+                        receives.Add(receive);
                 }
             }
         }
         catch (JsonException)
         {
-            lastRead.Clear(); // States are validated earlier, but applying an entry must never fail.
+            receives.Clear(); // States are validated earlier, but applying an entry must never fail.
         }
 
         _strings.Trim();
-        return lastRead;
+        return receives;
     }
 
-    private (ulong NameHash, int LastIndex) ReadReceive(ref Utf8JsonReader reader)
+    private Receive ReadReceive(ref Utf8JsonReader reader)
     {
-        (ulong nameHash, int last) = (0, -1);
+        var receive = new Receive(NameHash: 0, Index: -1, Skipped: -1);
         for (; NextMember(ref reader, out ReadOnlySpan<byte> field); reader.Skip())
         {
             bool isName = field.SequenceEqual("message"u8) && reader.TokenType == JsonTokenType.String;
-            bool isIndex = field.SequenceEqual("index"u8) || field.SequenceEqual("skipped"u8);
             if (isName && _strings.TryDecode(ref reader, out ReadOnlySpan<byte> name))
-                nameHash = _state.Mailboxes.HashOf(name);
-            else if (isIndex && reader.TokenType == JsonTokenType.Number && reader.TryGetInt32(out int index))
-                last = Math.Max(last, index);
+                receive.NameHash = _state.Mailboxes.HashOf(name);
+            if (reader.TokenType != JsonTokenType.Number || !reader.TryGetInt32(out int index))
+                continue;
+            if (field.SequenceEqual("index"u8))
+                receive.Index = Math.Max(receive.Index, index);
+            else if (field.SequenceEqual("skipped"u8))
+                receive.Skipped = Math.Max(receive.Skipped, index);
         }
 
-        return (nameHash, last);
+        return receive;
     }
 
     /// <summary>Moves to the value of an object's next member. The name is not unescaped.</summary>
@@ -109,4 +119,7 @@ internal sealed class UnreadMessages(ShardState state) : JobStorePart(state)
         name = reader.ValueSpan;
         return hasMember && reader.Read();
     }
+
+    /// <summary>The indexes of the message that a receive has read and of the last one that it has skipped, or -1.</summary>
+    private record struct Receive(ulong NameHash, int Index, int Skipped);
 }

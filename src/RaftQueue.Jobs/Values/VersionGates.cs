@@ -103,6 +103,12 @@ public readonly record struct VersionGates(byte ClusterVersion)
     /// <summary>Whether a job that succeeds with unread messages is retained like a dead job.</summary>
     public bool KeepsUnreadMessages => ClusterVersion >= SafeDefaultsVersion;
 
+    /// <summary>Whether a message that a handler has skipped, because it did not fit its type, counts as unread.</summary>
+    public bool KeepsSkippedMessages => ClusterVersion >= SafeDefaultsVersion;
+
+    /// <summary>Whether a completed external job is by default retained as long as one that reported an error.</summary>
+    public bool KeepsCompletedEvents => ClusterVersion >= SafeDefaultsVersion;
+
     /// <summary>Whether a retried dead job returns to its place in its ordered group.</summary>
     public bool ReturnsRetriesToPlace => ClusterVersion >= SafeDefaultsVersion;
 

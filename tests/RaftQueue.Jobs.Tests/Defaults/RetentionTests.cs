@@ -175,6 +175,39 @@ public sealed class RetentionTests
         Assert.Equal((0, 0), (q.Shard.Store.JobCount, q.Shard.Store.HistoryBytes));
     }
 
+    [Theory]
+    [InlineData(4, """{"a":{"message":"paid","skipped":0,"index":1}}""", 0)]
+    [InlineData(5, """{"a":{"message":"paid","skipped":0,"index":1}}""", 1)]
+    [InlineData(5, """{"a":{"message":"paid","skipped":1,"timedOut":true}}""", 2)]
+    [InlineData(5, """{"a":{"message":"paid","unfit":0,"index":0},"b":{"message":"paid","index":1}}""", 0)]
+    public void AMessageThatARetryHasSkippedIsUnread(byte version, string receives, int unread)
+    {
+        using var q = new DefaultsShard(version);
+        JobId id = q.Enqueue(new PlainJob());
+        q.Run(CommandType.SendMessage, MessageAndTreeBodies.Send(id, "1"));
+        q.Run(CommandType.SendMessage, MessageAndTreeBodies.Send(id, "2"));
+        q.Run(CommandType.Release, MessageAndTreeBodies.StoreState(q.Lease(), $$"""{"receives":{{receives}}}"""));
+        q.Ack(q.Lease());
+        Assert.Equal(unread, q.Marks(id).Unread);
+        q.Wait(days: 21);
+        Assert.Equal(unread > 0, q[id] is not null);
+    }
+
+    [Theory]
+    [InlineData(4, null, false)]
+    [InlineData(5, null, true)]
+    [InlineData(5, 60_000L, false)]
+    public void ACompletedEventStaysFor14Days(byte version, long? keepMs, bool stays)
+    {
+        using var q = new DefaultsShard(version);
+        JobId id = q.Enqueue(new PlainJob { IsExternal = true, KeepMs = keepMs });
+        q.Run(CommandType.Complete, ItemBodies.Complete(id, "true"));
+        q.Wait(days: 13);
+        Assert.Equal(stays, q[id] is not null);
+        q.Wait(days: 2);
+        Assert.Null(q[id]);
+    }
+
     private static JobId SucceedWithUnreadMessage(DefaultsShard q)
     {
         JobId id = q.Enqueue(new PlainJob { KeepMs = 0 });

@@ -70,24 +70,29 @@ public sealed class ModelMailbox
         Awaited = null;
     }
 
-    /// <summary>Returns the messages after the last one of their name that a resume state records as read or skipped.</summary>
-    public List<Message> Unread(string? resumeState)
+    /// <summary>Returns the messages after the last one of their name that a resume state records as read.</summary>
+    /// <param name="includesSkipped">Whether a skipped message is unread. Otherwise, it counts as read.</param>
+    public List<Message> Unread(string? resumeState, bool includesSkipped)
     {
         if (!HasMessages)
             return [];
         using JsonDocument state = JsonDocument.Parse(resumeState ?? "null");
-        List<Position> read =
-        [
-            .. from receives in Members(state.RootElement)
+        ILookup<bool, Position> byIsUnread = (
+            from receives in Members(state.RootElement)
             where receives.Name == "receives"
             from receive in Members(receives.Value)
             from name in Members(receive.Value)
             where name is { Name: "message", Value.ValueKind: JsonValueKind.String }
             from index in Members(receive.Value)
             where index is { Name: "index" or "skipped", Value.ValueKind: JsonValueKind.Number }
-            select new Position(name.Value.GetString()!, index.Value.GetInt32()),
-        ];
-        return Messages.FindAll(one => !read.Exists(last => last.Name == one.At.Name && last.Index >= one.At.Index));
+            select (IsUnread: includesSkipped && index.Name == "skipped", At: PositionOf(name, index))
+        ).ToLookup(each => each.IsUnread, each => each.At);
+        return Messages.FindAll(one =>
+            byIsUnread[true].Contains(one.At)
+            || !byIsUnread[false].Any(last => last.Name == one.At.Name && last.Index >= one.At.Index)
+        );
+
+        static Position PositionOf(JsonProperty name, JsonProperty index) => new(name.Value.GetString()!, index.Value.GetInt32());
     }
 
     /// <summary>Returns the line that an ack adds to the log of a job with these unread messages.</summary>

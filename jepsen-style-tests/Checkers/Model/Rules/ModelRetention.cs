@@ -20,6 +20,8 @@ internal sealed class ModelRetention(JobModel model)
         long durationMs =
             job.State == JobState.Dead || job.WasCreatedCancelled ? keepDeadMs
             : job.UnreadMessages > 0 ? Math.Max(keepMs, keepDeadMs)
+            : job is { State: JobState.Succeeded, IsExternal: true, KeepMs: null } && model.Gates.KeepsCompletedEvents
+                ? Math.Max(keepMs, Settings.DefaultKeepDeadMs)
             : keepMs;
         return Math.Max(model.Now + durationMs, job.KeptUntil ?? 0);
     }

@@ -19,7 +19,7 @@ internal sealed class FailureWatch(JobModel model, Action<string> report, bool i
     {
         Model.LeaseEnded += (job, by) =>
         {
-            if (by is "ack" or "reschedule" && IsActive && job.Mailbox.Unread(job.ResumeState).Count > 0)
+            if (by is "ack" or "reschedule" && IsActive && job.Mailbox.Unread(job.ResumeState, includesSkipped: true).Count > 0)
                 _withUnreadMessages.Add(job);
             else
                 _withUnreadMessages.Remove(job);

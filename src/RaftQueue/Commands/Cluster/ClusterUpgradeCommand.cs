@@ -14,6 +14,7 @@ internal static class ClusterUpgradeCommand
     [
         "Dead jobs stay until they are retried or deleted. To keep removing them, set DefaultKeepDeadMs or keepDeadMs.",
         "A job that succeeds with unread messages stays like a dead job. List them with 'raftqueue jobs --unread-messages'.",
+        "A completed external job stays for 14 days instead of an hour. To remove it earlier, set keepMs.",
         "onConflict: replace runs a new job after a running one. To drop the new job instead, do not set onConflict.",
         "A job with onConflict: replace stays out of dead letter queues. Also watch its own queue for dead jobs.",
         "uniqueBy also compares types, and whole payloads if a field is missing. To deduplicate across types, set a unique key.",

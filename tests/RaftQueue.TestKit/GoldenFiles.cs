@@ -9,7 +9,7 @@ namespace RaftQueue.TestKit;
 public sealed record GoldenFiles(byte Version)
 {
     /// <summary>The bytes of this cluster version and of older ones never change. Each release freezes its version.</summary>
-    public const byte LastFrozenVersion = 4;
+    public const byte LastFrozenVersion = 5;
 
     /// <summary>The number of shards in the stored checkpoints and the backup.</summary>
     public const int Shards = 2;

@@ -35,7 +35,7 @@ public sealed class LimitRequest(RequestErrors errors) : BodyRequest
         }
 
         if (!errors.Any && Limit is { Concurrency: null, Rate: null })
-            errors.Add("Must have concurrency, rate or both.");
+            errors.Add("Must have concurrency, rate or both. To remove both, delete the limit.");
     }
 
     private RateLimit? ReadRate(scoped ref ValueReader reader)

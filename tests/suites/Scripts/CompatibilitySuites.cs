@@ -12,6 +12,10 @@ public sealed class CompatibilitySuites(ITestOutputHelper output) : ScriptSuite(
     [Fact, Suite("previous-clients", Tier.All)]
     public void PreviousClients() => Script("jepsen-style-tests/compatibility/clients.sh", needs: $"{Clients} git");
 
+    [Fact, Suite("previous-examples", Tier.All)]
+    public void PreviousExamples() =>
+        Script("jepsen-style-tests/compatibility/examples.sh", needs: $"{Clients} {Celery} git psql redis-server");
+
     [Fact, Suite("upgrade", Tier.All)]
     public void Upgrade() => Script("jepsen-style-tests/faults/upgrade/run.sh", needs: "git");
 

@@ -2,8 +2,6 @@ namespace RaftQueue.Suites.Scripts;
 
 public sealed class IntegrationSuites(ITestOutputHelper output) : ScriptSuite(output)
 {
-    private const string Celery = "python3-boto3 python3-celery python3-pycurl";
-
     [Fact, Suite("lint", Tier.Core)]
     public void Lint() => Script("tests/scripts/lint.sh", needs: "git npm");
 

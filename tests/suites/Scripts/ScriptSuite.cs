@@ -8,6 +8,8 @@ public abstract class ScriptSuite(ITestOutputHelper output) : SuiteTest(output)
     /// <summary>What the Python and TypeScript clients need.</summary>
     protected const string Clients = "node npm python3-aiohttp";
 
+    protected const string Celery = "python3-boto3 python3-celery python3-pycurl";
+
     protected const string Docker = "root docker curl jq openssl";
 
     protected virtual string LogPath => Path.Combine(Root, "out", "suites", $"{TestCase.Traits["Suite"][0]}.log");

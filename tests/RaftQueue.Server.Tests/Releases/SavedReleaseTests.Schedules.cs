@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using RaftQueue.Releases;
 
@@ -5,7 +6,16 @@ namespace RaftQueue.Server.Tests.Releases;
 
 public sealed partial class SavedReleaseTests
 {
-    private static readonly string[] ReportedScheduleFields = ["name", "paused", "nextRuns", "lastJob", "lastError"];
+    private static readonly string[] ReportedScheduleFields =
+    [
+        "name",
+        "paused",
+        "nextRuns",
+        "lastJob",
+        "lastError",
+        "etag",
+        "ended",
+    ];
 
     [Theory]
     [MemberData(nameof(Cases))]
@@ -23,7 +33,8 @@ public sealed partial class SavedReleaseTests
         {
             string? etag = Assert.Single(release.Nodes.Select(node => AssertNextRunsAreKept(node, saved)).Distinct());
             Assert.NotNull(etag);
-            var put = new Request("PUT", PathOf(saved), WithDistantEnd(saved)) { IfMatch = $"\"{etag}\"" };
+            Assert.Equal((string?)saved["etag"] ?? etag, etag);
+            var put = new Request("PUT", PathOf(saved), WithLaterEnd(saved)) { IfMatch = $"\"{etag}\"" };
             release.Api.Call(put with { IdempotencyKey = $"end-{saved["name"]}" });
             Assert.NotEqual(etag, AssertNextRunsAreKept(release.Api, saved));
             Assert.Equal(412, release.Api.Send(put).Status);
@@ -39,20 +50,26 @@ public sealed partial class SavedReleaseTests
     private static string? AssertNextRunsAreKept(Api node, JsonNode saved)
     {
         JsonNode schedule = node.Get(PathOf(saved));
-        Assert.NotEmpty(saved["nextRuns"]!.AsArray());
+        bool hasEnded = ((string)saved["name"]!).EndsWith("-ended", StringComparison.Ordinal);
+        Assert.Equal(hasEnded, saved["nextRuns"]!.AsArray().Count == 0);
         Assert.Equal(saved["nextRuns"]!.ToJsonString(), schedule["nextRuns"]!.ToJsonString());
         Assert.Equal((bool)saved["paused"]!, (bool)schedule["paused"]!);
-        Assert.Null(schedule["ended"]);
+        Assert.Equal(hasEnded ? true : null, (bool?)schedule["ended"]);
         return (string?)schedule["etag"];
     }
 
     /// <summary>Returns a definition that differs from the saved one, but has the same next runs.</summary>
-    private static string WithDistantEnd(JsonNode saved)
+    private static string WithLaterEnd(JsonNode saved)
     {
         JsonObject definition = saved.DeepClone().AsObject();
         foreach (string field in ReportedScheduleFields)
             definition.Remove(field);
-        definition["endAt"] = "2200-01-01T00:00:00Z";
+        definition["endAt"] = (string?)saved["endAt"] is { } end
+            ? DateTimeOffset
+                .Parse(end, CultureInfo.InvariantCulture)
+                .AddMilliseconds(1)
+                .ToString("O", CultureInfo.InvariantCulture)
+            : "2200-01-01T00:00:00Z";
         return definition.ToJsonString();
     }
 }

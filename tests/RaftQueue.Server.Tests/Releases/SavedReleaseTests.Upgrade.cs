@@ -29,7 +29,10 @@ public sealed partial class SavedReleaseTests
         if (isRestored)
             AssertLeasesHaveExpired(release);
         // An old key that lacks a field says nothing about the rest of its payload, so it stops no job.
-        ILookup<bool, Exchange> byLacksField = release.Saved.Exchanges.ToLookup(saved => IsProbeOf(saved, "unique-by-missing"));
+        bool hasOldKeys = release.Saved.ClusterVersion < 5;
+        ILookup<bool, Exchange> byLacksField = release.Saved.Exchanges.ToLookup(saved =>
+            hasOldKeys && IsProbeOf(saved, "unique-by-missing")
+        );
         await AssertSavedResponsesAsync(release, byLacksField[false]);
         Assert.All(byLacksField[true], saved => Assert.Equal(201, release.Api.Send(saved.Request).Status));
         AssertOldKeysCompareTypes(release);
@@ -126,6 +129,8 @@ public sealed partial class SavedReleaseTests
     {
         string[] explicitKeys = ["retrying", "until-leased", "ready", "replaced"];
         string[] derivedKeys = ["by-number", "by-text", "by-both", "by-null"];
+        if (release.Saved.ClusterVersion >= 5)
+            derivedKeys = [.. derivedKeys, "by-missing"];
         foreach (string holder in explicitKeys.Concat(derivedKeys))
         {
             Exchange[] probes = [.. release.Saved.Exchanges.Where(saved => IsProbeOf(saved, $"unique-{holder}"))];

@@ -15,20 +15,7 @@ public sealed partial class SavedReleaseTests(SavedReleaseTests.TodaysWorkers to
 
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
 
-    public static TheoryData<string, bool> Cases()
-    {
-        IEnumerable<string> earlier = File.ReadLines(Path.Combine(SourceTree.Root, "tests/previous-release.txt"))
-            .Where(line => !line.StartsWith('#'))
-            .Select(line => line.Split(' ')[0]);
-        var cases = new TheoryData<string, bool>();
-        foreach (string release in Directory.GetDirectories(OpenedRelease.DataFolder).Select(Path.GetFileName).Union(earlier)!)
-        {
-            cases.Add(release, false);
-            cases.Add(release, true);
-        }
-
-        return cases;
-    }
+    public static TheoryData<string, bool> Cases() => CasesOf(Releases());
 
     [Theory]
     [MemberData(nameof(Cases))]
@@ -54,6 +41,26 @@ public sealed partial class SavedReleaseTests(SavedReleaseTests.TodaysWorkers to
         release.Advance(Hour);
         await Task.WhenAll(Workers.Languages.Select(language => InThread(() => steps.Finish(language))));
         Assert.All(release.Nodes, node => Assert.Equal(expected, (int?)node.Get("/v1/cluster")["clusterVersion"]));
+    }
+
+    private static IEnumerable<string> Releases()
+    {
+        IEnumerable<string> earlier = File.ReadLines(Path.Combine(SourceTree.Root, "tests/previous-release.txt"))
+            .Where(line => !line.StartsWith('#'))
+            .Select(line => line.Split(' ')[0]);
+        return Directory.GetDirectories(OpenedRelease.DataFolder).Select(path => Path.GetFileName(path)).Union(earlier);
+    }
+
+    private static TheoryData<string, bool> CasesOf(IEnumerable<string> releases)
+    {
+        var cases = new TheoryData<string, bool>();
+        foreach (string release in releases)
+        {
+            cases.Add(release, false);
+            cases.Add(release, true);
+        }
+
+        return cases;
     }
 
     private static Task InThread(Action action) =>

@@ -88,6 +88,14 @@ internal sealed class Api(int port, Func<long> nowMs)
         return content.ToArray();
     }
 
+    /// <summary>Returns a resource's <c>ETag</c> header, with its quotes.</summary>
+    public string ETag(string path)
+    {
+        using HttpRequestMessage message = ToMessage(new Request("GET", path));
+        using HttpResponseMessage response = Http.Send(message).EnsureSuccessStatusCode();
+        return response.Headers.ETag!.Tag;
+    }
+
     private Exchange SendOnce(Request request)
     {
         long sentAtMs = nowMs();
@@ -116,6 +124,8 @@ internal sealed class Api(int port, Func<long> nowMs)
             message.Headers.Add("Idempotency-Key", request.IdempotencyKey);
         if (request.IfMatch is not null)
             message.Headers.Add("If-Match", request.IfMatch);
+        if (request.IfNoneMatch is not null)
+            message.Headers.Add("If-None-Match", request.IfNoneMatch);
         string type = request.SqsAction is null ? "application/json" : "application/x-amz-json-1.0";
         message.Content = request.Body is null ? null : new StringContent(request.Body, Encoding.UTF8, type);
         return message;

@@ -58,6 +58,8 @@ internal sealed class Comparison(Exchange saved, Exchange actual, bool isRestore
             "oldestReadyAgeMs" or "oldestGroupBlockedAgeMs" when (long)expected! > 0 => HasAged((long)found! - (long)expected!)
                 ? []
                 : [Describe(expected, found)],
+            "at" when IsErrorOfPostponedRun(expected?.Parent) && string.CompareOrdinal((string?)found, (string?)expected) > 0 =>
+            [],
             // An idempotency key returns its stored response.
             "version" when isRestored && saved.Request.IdempotencyKey is null => Compare((long)expected! + VersionGap, found),
             // These are the application's values, which must not gain a field either.
@@ -76,6 +78,13 @@ internal sealed class Comparison(Exchange saved, Exchange actual, bool isRestore
     private bool IsExempt(JsonObject owner, string field) =>
         (saved.Status >= 400 && field is "title" or "detail" && owner.ContainsKey("code"))
         || (isRestored && IsChangedByExpiry(owner, field));
+
+    /// <summary>A schedule of version 5, which has a tag, tries a run again every second while its queue is full.</summary>
+    private static bool IsErrorOfPostponedRun(JsonNode? error) =>
+        error?.Parent is JsonObject schedule
+        && schedule.ContainsKey("etag")
+        && (bool?)schedule["paused"] == false
+        && (string?)error["code"] == "queue_full";
 
     /// <summary>Whether a field of a leased job, of its queue or of its limit changes when the lease expires.</summary>
     private static bool IsChangedByExpiry(JsonObject owner, string field) =>

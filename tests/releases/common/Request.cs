@@ -7,6 +7,8 @@ internal sealed record Request(string Method, string Path, string? Body = null)
 
     public string? IfMatch { get; init; }
 
+    public string? IfNoneMatch { get; init; }
+
     /// <summary>An access token to use instead of the AdminToken.</summary>
     public string? Token { get; init; }
 

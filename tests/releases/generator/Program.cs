@@ -42,4 +42,9 @@ void Fill(string name)
     OperatorFeatures.Fill(stage);
     SettingFeatures.Fill(stage);
     ProtocolFeatures.Fill(stage, cluster.FaktoryPort);
+    if (stage.Version < 5)
+        return;
+    SafeOrderFeatures.Fill(stage);
+    SafeJobFeatures.Fill(stage);
+    SafeSettingFeatures.Fill(stage);
 }

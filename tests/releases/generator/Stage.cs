@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using RaftQueue.Jobs;
 
@@ -25,6 +26,9 @@ internal sealed class Stage(string name, Recording recording, Api api)
     public bool IsTail => name == "tail";
 
     public static string TokenOf(JsonNode leased) => (string)leased["lease"]!["token"]!;
+
+    public static string Time(DateTimeOffset time) =>
+        time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
     public string Name(string label) => $"{name}-{label}";
 

@@ -102,6 +102,6 @@ internal static class JobFeatures
     }
 
     /// <summary>Returns a text that spans pages, and in which a misplaced page would be noticed.</summary>
-    private static string Text(int length) =>
+    public static string Text(int length) =>
         string.Concat(Enumerable.Range(0, length / 100).Select(line => $"{line}".PadRight(100, '.')));
 }

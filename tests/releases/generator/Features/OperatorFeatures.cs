@@ -21,6 +21,14 @@ internal static class OperatorFeatures
         stage.Probe(operation);
     }
 
+    /// <summary>Changes the jobs of a queue that match the further conditions, and waits until that is done.</summary>
+    public static void Change(Stage stage, string action, string queue, string? filter = null, string? fields = null)
+    {
+        string conditions = filter is null ? $"'queue':'{queue}'" : $"'queue':'{queue}',{filter}";
+        string change = $"'action':'{action}','filter':{{{conditions}}}";
+        Operate(stage, "/v1/jobs/bulk", fields is null ? change : $"{change},{fields}");
+    }
+
     private static void DeadLetters(Stage stage)
     {
         string queue = stage.Queue("dying");
@@ -34,7 +42,9 @@ internal static class OperatorFeatures
         void DieInto(string letters, string label)
         {
             stage.Api.Call("PATCH", $"/v1/queues/{queue}", $"'deadLetterQueue':'{letters}'");
-            string id = stage.Run(queue, label, "nack", $"{Dead},'resumeState':{{'row':5}}", "'payload':1,'tags':['a']");
+            // From version 5 on, a job with a resume state stays in its queue.
+            string outcome = stage.Version >= 5 ? Dead : $"{Dead},'resumeState':{{'row':5}}";
+            string id = stage.Run(queue, label, "nack", outcome, "'payload':1,'tags':['a']");
             Api.WaitUntil($"{id} has moved", () => stage.Api.Job(id)["movedTo"]?["id"] is not null);
         }
     }

@@ -12,6 +12,8 @@ internal static class ProtocolFeatures
     {
         Sqs(stage);
         SqsFifo(stage);
+        if (stage.Version >= 5)
+            PermanentQueues(stage);
         Faktory(stage, faktoryPort);
     }
 
@@ -69,6 +71,14 @@ internal static class ProtocolFeatures
         // The window of deduplication lasts only five minutes.
         if (stage.IsTail)
             Probe(stage, "SendMessage", $"{send}:'first'");
+    }
+
+    /// <summary>Neither queue has settings, so only the send keeps one of them when it is empty.</summary>
+    private static void PermanentQueues(Stage stage)
+    {
+        stage.Enqueue(stage.Name("sqs-temporary"), "in-temporary-queue");
+        stage.Enqueue(stage.Name("sqs-permanent"), "in-permanent-queue");
+        Call(stage, "SendMessage", $"'QueueUrl':'{stage.Name("sqs-permanent")}','MessageBody':'keeps the queue'");
     }
 
     private static Request SqsRequest(string action, string fields) => new("POST", "/", Api.Json(fields)) { SqsAction = action };

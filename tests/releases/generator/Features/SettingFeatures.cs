@@ -107,7 +107,7 @@ internal static class SettingFeatures
     }
 
     /// <summary>Sets a schedule, and returns its path.</summary>
-    private static string Put(Stage stage, string label, string queue, string fields)
+    public static string Put(Stage stage, string label, string queue, string fields)
     {
         string path = $"/v1/schedules/{stage.Name(label)}";
         stage.Api.Call("PUT", path, $"'queue':'{queue}',{fields}");

@@ -23,6 +23,36 @@ public sealed class BoundedWaitingTests
     [Theory]
     [Trait("Category", "Long")]
     [InlineData(1)]
+    [InlineData(12)]
+    public void ShortPollsThatWaitForATurnKeepAJobsReservation(ulong seed)
+    {
+        WaitingCase.NamedLimit[] limits = [new(2, null, IsPattern: true), new(1, null)];
+        WaitingCase.JobKind[] kinds = [new(0, 0, [0]), new(2, 0, [1]), new(1, 9, [0, 1], ArrivesAtMs: 6_000, Count: 20)];
+        var worker = new WaitingCase.Worker([0], Slots: 4, WaitMs: 20_000, PauseMs: 0, CarriesAcks: false);
+        WaitingCase.Worker[] workers =
+        [
+            worker,
+            worker with
+            {
+                Queues = [1],
+                WaitMs = 0,
+                PauseMs = 155,
+            },
+            worker with
+            {
+                Queues = [2],
+            },
+        ];
+        using var run = new WaitingRun(
+            new WaitingCase(seed, Shards: 4, MaxJobMs: 60_000, limits, kinds, workers, HasGroups: false)
+        );
+        run.Execute();
+        Assert.Equal(20, run.Started.Count(start => start.Kind == 2));
+    }
+
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData(1)]
     [InlineData(4)]
     public void RivalsWithAsManyLimitsStarveAJobOnlyInVersion2(int shards) =>
         AssertCorrected(

@@ -137,8 +137,12 @@ internal sealed partial class LeaseWaiters(ShardApply apply, NodeShared node)
     private void BeginWait(LeaseWaiter waiter)
     {
         _byDeadline.Add(waiter, waiter.WaitUntilMicroseconds);
-        if (waiter.InFlight || TryAwaitTurn(waiter) || TryPropose(waiter))
-            return;
+        if (!waiter.InFlight && !TryAwaitTurn(waiter) && !TryPropose(waiter))
+            RenewReservations(waiter);
+    }
+
+    public void RenewReservations(LeaseWaiter waiter)
+    {
         foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes)
             _reserving.Renew(this, QueueOf(listNode));
     }

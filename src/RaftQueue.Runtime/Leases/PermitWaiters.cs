@@ -98,8 +98,11 @@ internal sealed class PermitWaiters(ShardApply apply)
         foreach (LeaseWaiter waiter in _resuming)
         {
             waiter.AwaitsPermits = false;
-            if (!waiter.IsCompleted && !waiter.InFlight)
-                leases.Continue(waiter);
+            if (waiter.IsCompleted || waiter.InFlight)
+                continue;
+            leases.Continue(waiter);
+            // A worker's short polls may each spend all of their time here, where they renew nothing.
+            leases.RenewReservations(waiter);
         }
 
         _resuming.Clear();

@@ -45,7 +45,7 @@ can_carry_json() { # can_carry_json LANGUAGE
 publish "$scratch/bin"
 start_dev "$scratch/data" --nodes 1
 {
-  dotnet tool install Microsoft.OpenApi.Kiota --version 1.38.0 --tool-path "$scratch/tools" &&
+  dotnet tool install Microsoft.OpenApi.Kiota --version 1.38.0 --allow-roll-forward --tool-path "$scratch/tools" &&
     curl -fsS "$address/openapi/v1.json" -o "$scratch/v1.json" && build_csharp && build_typescript
 } >"$scratch/output" 2>&1 || abort "the clients are generated and compile" "$scratch/output"
 for form in single batch; do

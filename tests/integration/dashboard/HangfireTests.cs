@@ -85,7 +85,7 @@ public sealed class HangfireTests(Chromium chromium, SecuredCluster cluster) : I
             await Expect(Row(page, "Archive(2026)")).ToContainTextAsync("only when triggered");
             await Expect(Row(page, "Archive(2026)").Locator("time")).ToHaveCountAsync(0);
             await LookAsync(page, "schedules");
-            Assert.Matches("(?m)archive +only when triggered +default$", (await cluster.CommandAsync("schedules")).Ok());
+            Assert.Matches("(?m)archive +only when triggered +default +\\S+$", (await cluster.CommandAsync("schedules")).Ok());
         });
 
     [Fact]

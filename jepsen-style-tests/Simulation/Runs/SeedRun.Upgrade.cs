@@ -29,7 +29,7 @@ internal sealed partial class SeedRun
         RunTally.Count(Tally.Upgrades, isUpgraded ? "runs upgraded during the faults" : "runs upgraded after the faults");
         SimulatedNode node = _cluster.Nodes[(int)_streams.Open("last upgrade").NextBelow(Plan.Nodes)];
         // Directly after a partition, a member is still unreachable for the leader, which must then reject the upgrade.
-        RequireEventually(HasLeaderHeardFromAll, "the first shard's leader has heard from every member");
+        RequireEventually(() => UpgradeRequest.HasLeaderHeardFromAll(_cluster), "the leader has heard from every member");
         ClusterUpgrade outcome = Upgrade(node);
         // The confirmation may need a read, and reads that clients abandoned may still use up the node's limit.
         for (int sent = 1; outcome.Result == ClusterChangeResult.InProgress && sent < MaxUpgradeRequests; sent++)
@@ -42,14 +42,6 @@ internal sealed partial class SeedRun
             outcome == new ClusterUpgrade(ClusterChangeResult.Done, Releases.New),
             $"P18: all nodes are healthy and run the new release, but the upgrade ends with {outcome}"
         );
-    }
-
-    private bool HasLeaderHeardFromAll()
-    {
-        if (_cluster.Leader()?.Node!.Parts is not { } leader)
-            return false;
-        long sinceMs = (leader.Shared.Clock.MonotonicMicroseconds / 1000) - leader.Shared.Options.ElectionTimeoutMs;
-        return leader.Replica.Shards[0].Raft.DescribePeers().All(peer => peer.LastHeardMs >= sinceMs);
     }
 
     private ClusterUpgrade Upgrade(SimulatedNode node)

@@ -39,6 +39,15 @@ internal sealed class UpgradeRequest
             _ => "with an unknown outcome",
         };
 
+    /// <summary>Returns whether the first shard's leader, which decides an upgrade, can reach every member.</summary>
+    public static bool HasLeaderHeardFromAll(SimulatedCluster cluster)
+    {
+        if (cluster.Leader()?.Node!.Parts is not { } leader)
+            return false;
+        long sinceMs = (leader.Shared.Clock.MonotonicMicroseconds / 1000) - leader.Shared.Options.ElectionTimeoutMs;
+        return leader.Replica.Shards[0].Raft.DescribePeers().All(peer => peer.LastHeardMs >= sinceMs);
+    }
+
     private async Task<(ClusterUpgrade, byte)> RunAsync(SimulatedCluster cluster, Node process)
     {
         ClusterUpgrade outcome = await ClusterUpgrade.RunAsync(process).ConfigureAwait(false);

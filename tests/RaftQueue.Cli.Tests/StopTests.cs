@@ -60,6 +60,8 @@ public sealed class StopTests : IDisposable
             Run.Signal(node.Id, Run.SigHup);
             await WaitForOutputAsync(node, "Stopping");
             Run.Signal(node.Id, Run.SigHup);
+            // .NET handles a signal on another thread. One that it handles only after the node has stopped ends the process.
+            await Task.Delay(1_000);
         }
 
         await WaitForOutputAsync(node, "Stopped");

@@ -104,8 +104,19 @@ def release_of(turn):
     return lambda exchange: f'/sleeps/sleep-{turn}"' in json.dumps(exchange.request)
 
 
+def has_release_patches(t):
+    return t.cluster.call("GET", "/v1/cluster")["clusterVersion"] >= 5
+
+
+def expect_only_whole_states(t):
+    expect("the whole states", whole_states(run_turns(t)), list(range(1, TURNS + 1)))
+
+
 def turns_send_only_their_changes(t):
     """One release is lost, one loses its response, and both arrive again during a later lease."""
+    if not has_release_patches(t):
+        expect_only_whole_states(t)
+        return
     lost_request, lost_response = Once(release_of(2), DROP), Once(release_of(4), DROP)
 
     def deliver_earlier_releases(_):
@@ -121,6 +132,10 @@ def turns_send_only_their_changes(t):
 
 
 def mismatched_release_is_followed_by_the_whole_state(t):
+    if not has_release_patches(t):
+        expect_only_whole_states(t)
+        return
+
     def replace_state(exchange):
         [item] = exchange.request["releases"]
         other = {"token": item["token"], "leaseMs": 60_000, "resumeState": {"sleeps": {"other": 1}}}

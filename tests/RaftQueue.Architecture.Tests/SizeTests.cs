@@ -27,7 +27,6 @@ public sealed class SizeTests
         ["RaftQueue.Pages.CheckpointFile"] = 1006,
         ["RaftQueue.Pages.PageStore"] = 1301,
         ["RaftQueue.Pages.SlotFile"] = 723,
-        ["RaftQueue.Runtime.LeaseWaiters"] = 603,
         ["RaftQueue.Simulation.ClientRequests"] = 1535,
         ["RaftQueue.Simulation.SeedEnd"] = 825,
         ["RaftQueue.Simulation.SeedRun"] = 775,

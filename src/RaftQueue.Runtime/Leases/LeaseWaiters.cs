@@ -141,11 +141,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, NodeShared node)
             RenewReservations(waiter);
     }
 
-    public void RenewReservations(LeaseWaiter waiter)
-    {
-        foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes)
-            _reserving.Renew(this, QueueOf(listNode));
-    }
+    public void RenewReservations(LeaseWaiter waiter) => _reserving.Renew(this, waiter);
 
     /// <summary>
     /// Returns whether another waiting lease request fits within the limits on count and memory. A request that lists many queues

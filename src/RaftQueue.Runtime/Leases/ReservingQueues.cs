@@ -42,8 +42,14 @@ internal sealed class ReservingQueues(ShardApply apply)
         return _checkedAt + CheckIntervalMicroseconds;
     }
 
+    public void Renew(LeaseWaiters leases, LeaseWaiter waiter)
+    {
+        for (int i = 0; i < waiter.QueueNodes.Length; i++)
+            Renew(leases, waiter.QueueAt(i));
+    }
+
     /// <summary>Proposes the queue's newest request if the queue's reservation needs to be renewed.</summary>
-    public void Renew(LeaseWaiters leases, WaitingQueue queue)
+    private void Renew(LeaseWaiters leases, WaitingQueue queue)
     {
         if (
             TryAdd(queue)

@@ -79,6 +79,7 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
 
     private void Prepare()
     {
+        run.Holds.BeforeNewStep(Caller);
         run.ThrowIfEnding();
         _hadProgressed = run.HasProgressed;
         _predecessors = Array.FindAll(Caller.RunningAtFailure, Caller.PendingSteps.Contains);

@@ -33,6 +33,13 @@ internal sealed class StepHolds(ResumableRun run, CancellationToken stopping)
         Record(scope, isDetached: false);
     }
 
+    /// <summary>Counts a new step that a shutdown refuses, because the next run must keep the winner on which it acts.</summary>
+    public void BeforeNewStep(RunScope scope)
+    {
+        if (stopping.IsCancellationRequested)
+            OnOtherCall(scope);
+    }
+
     /// <summary>Ends the holds that waited for this call. Returns a token for the end of its own hold, if it has one.</summary>
     public CancellationToken OnCall(RunScope step)
     {

@@ -43,6 +43,9 @@ class StepCalls:
                 self._names.skip(key)
             else:
                 scope.require_no_cancellation()
+                # A shutdown refuses the step, but it may act on the winner of a race, which the next run must keep.
+                if control.run.is_stopping:
+                    record_holds(control, scope)
                 control.suspend_if_stopping()
                 self._failures.mark_continued(key)
                 call.follows_progress = state.has_progressed

@@ -1,7 +1,7 @@
 import { after, deferred, nextTurn, onAbort } from "../../async.js";
 import { JobInterruptedError } from "../../errors.js";
 import type { StepContext, StepOptions } from "../../types/steps.js";
-import { holdOf, recordStep } from "./holds.js";
+import { holdOf, recordHolds, recordStep } from "./holds.js";
 import { requireValidStep } from "./options.js";
 import type { Resumption } from "./resumption.js";
 import type { Scope } from "./scopes.js";
@@ -17,11 +17,13 @@ export type StepAction = (context: StepContext) => unknown;
 /** Runs `action` unless the step has a stored result or final error, and then delivers what is stored. */
 export async function runStep(run: Resumption, name: string, action: StepAction, options: StepOptions = {}): Promise<unknown> {
   const { state, scopes, failures, ending } = run;
-  const { key } = run.claim("step", name);
+  const { key, scope: caller } = run.claim("step", name);
   ending.orFail(() => requireValidStep(describeKey(key), action, options));
   const isStored = state.has("steps", name) || state.has("failures", name);
   if (isStored) run.names.skipContent(key);
   else {
+    // A shutdown refuses the step, but it may act on the winner of a race, which the next run must keep.
+    if (run.inputs.worker.stopping.aborted && !ending.hasBegun) recordHolds(run, caller);
     ending.throwIfEnding();
     run.recordBranch(() => failures.markContinued());
     run.change(() => failures.numberCall(key));

@@ -102,6 +102,21 @@ def race_keeps_its_winner(t):
     expect("the winner of the last run", dict(zip(runs, winners, strict=True)), {name: [["work 1"]] for name in runs})
 
 
+class _LoserOutlastsStop(Execution):
+    """The loser of a race gets its response in the interrupted run too."""
+
+    def _is_interrupted(self, request):
+        return False
+
+
+def race_keeps_its_winner_across_a_stop(t):
+    """The stopping worker refuses the step that acts on the winner, and then stores the loser."""
+    reaction = together([ask("decided 1")], [step("order", ask("order"))])
+    body = [_race_after_pause(1), ask("stop"), reaction, sleep("rest")]
+    [job] = World(t).run(_LoserOutlastsStop(body, STOP, "stop", respond=_respond_after_pause))
+    expect("the winner of the last run", job["result"][0], [["work 1"]])
+
+
 def finished_iterations_hold_no_step(t):
     """A replay that waited for their calls would give up, and then no longer keep the winner of the later race."""
     items = loop("items", 3, ask("next$"), step("item$", ask("item$")), step("log$", ask("log$")))
@@ -199,6 +214,7 @@ SCENARIOS = [
     sleep_is_not_pulled_ahead,
     timer_beats_step,
     race_keeps_its_winner,
+    race_keeps_its_winner_across_a_stop,
     finished_iterations_hold_no_step,
     race_of_plain_calls_needs_a_step,
     many_concurrent_steps,
@@ -211,6 +227,7 @@ WITH_CONCURRENT_STEPS = [
     timer_beats_step,
     race_of_plain_calls_needs_a_step,
     race_keeps_its_winner,
+    race_keeps_its_winner_across_a_stop,
     finished_iterations_hold_no_step,
     many_concurrent_steps,
 ]

@@ -21,13 +21,16 @@ internal sealed partial class SeedRun
     private void SettleStates()
     {
         _faults.HealAll();
-        long checkpointAt = Now;
+        (long checkpointAt, long unsettledAt) = (Now, Now);
         _cluster.RunUntil(
             () =>
             {
                 bool run = _faults.StartHealed();
                 _faults.RestoreMembers();
-                if (run && _cluster.Nodes.TrueForAll(node => node.Node!.IsReady && !_cluster.CorruptedStates.Has(node.Id)))
+                if (!run || _cluster.Nodes.Exists(node => !node.Node!.IsReady || _cluster.CorruptedStates.Has(node.Id)))
+                    unsettledAt = Now;
+                // A node doubts its checkpoint only after two comparisons, which are a second apart.
+                if (Now - unsettledAt >= 3_000_000)
                     return true;
                 if (Now < checkpointAt)
                     return false;

@@ -184,6 +184,14 @@ public abstract partial class OutboxTests
     private ChildProcess RelayLockedRows(string queue, int count, Task<string> remainingStatements)
     {
         Insert(queue, Numbered(count));
+        ChildProcess holder = LockRows(count, remainingStatements);
+        StartRelay();
+        Eventually(() => AssertPayloads(queue, Enumerable.Range(1, count)));
+        return holder;
+    }
+
+    private ChildProcess LockRows(int count, Task<string> remainingStatements)
+    {
         // On MySQL 5.7, the relay assigns the keys, which the locks would prevent.
         if (!Database.IsPostgres)
             Database.Query("update raftqueue_outbox set job_key = uuid() where job_key is null");
@@ -199,8 +207,6 @@ public abstract partial class OutboxTests
         );
         ChildProcess holder = Start($"{Database.Client}", statements);
         Eventually(() => Assert.Equal(count, holder.Output.Length));
-        StartRelay();
-        Eventually(() => AssertPayloads(queue, Enumerable.Range(1, count)));
         return holder;
     }
 }

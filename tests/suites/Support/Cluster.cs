@@ -34,10 +34,13 @@ public sealed class Cluster
 
     public string Servers => string.Join(',', Nodes.Select(UrlOf));
 
-    public Cluster Start(params string[] options)
+    public Cluster Start(params string[] options) => StartWith("raftqueue", options);
+
+    /// <summary>Starts the nodes with the given executable, such as that of an earlier release.</summary>
+    public Cluster StartWith(string program, params string[] options)
     {
         string[] token = _token is null ? [] : ["--token", _token];
-        _dev = _sandbox.Start($"raftqueue dev --port {Port} --peer-port {Port + 3} --data {DataDirectory} {token} {options}");
+        _dev = _sandbox.Start($"{program} dev --port {Port} --peer-port {Port + 3} --data {DataDirectory} {token} {options}");
         WaitUntilReady();
         return this;
     }

@@ -55,6 +55,9 @@ class Program:
         """Returns the events of this kind that have the given field values."""
         return [event for event in self._events if event["event"] == kind and fields.items() <= event.items()]
 
+    def forget_events(self):
+        self._events.clear()
+
     def await_events(self, count, kind, **fields):
         def found():
             has_ended = not self._reader.is_alive()

@@ -91,6 +91,8 @@ class World:
                 with contextlib.suppress(BrokenPipeError):  # The worker need not wait for a request outside steps.
                     self._worker.send(self._parked.pop())
         self._worker.await_exit()
+        # Collecting garbage among a long run's events would stall the responses until the holds of a replay end.
+        self._worker.forget_events()
         self._start_worker()
 
     def _record_tokens(self, exchange):

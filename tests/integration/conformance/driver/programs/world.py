@@ -91,7 +91,7 @@ class World:
                 with contextlib.suppress(BrokenPipeError):  # The worker need not wait for a request outside steps.
                     self._worker.send(self._parked.pop())
         self._worker.await_exit()
-        # Collecting garbage among a long run's events would stall the responses until the holds of a replay end.
+        # Old events lengthen Python's garbage collections, and a replay that waits too long can change a race's winner.
         self._worker.forget_events()
         self._start_worker()
 

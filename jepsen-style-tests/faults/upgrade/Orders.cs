@@ -38,7 +38,8 @@ internal sealed class Orders(IReadOnlyList<Uri> servers) : IDisposable
         await _client.PutScheduleAsync("tick", new NewSchedule("ticks") { Every = TimeSpan.FromSeconds(1) });
         var options = new WorkerOptions
         {
-            Queues = [.. s_steps, "notices", "ticks"],
+            // The order is strict. Payments come last, because a slow machine always has one ready, which would starve the rest.
+            Queues = ["ticks", "undelivered", "notices", "shipments", "receipts", "payments"],
             Concurrency = 16,
             OnError = exception => _errors.Enqueue($"worker: {exception.Code}: {exception.Message}"),
         };

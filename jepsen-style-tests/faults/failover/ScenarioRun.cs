@@ -15,6 +15,12 @@ internal sealed class ScenarioRun : IDisposable
     /// </summary>
     public const int FinishSeconds = 10 * Queues.LeaseMs / 1_000;
 
+    /// <summary>
+    /// A slow machine may need longer for an ordered backlog, so the wait continues while jobs succeed at least this often. The
+    /// time is shorter than a lease, so that jobs that advance only when leases expire still fail the run.
+    /// </summary>
+    private const double MaxDrainPauseSeconds = 0.5 * Queues.LeaseMs / 1_000;
+
     private readonly Options _options;
     private readonly string _directory;
     private readonly Cluster _cluster;
@@ -170,6 +176,7 @@ internal sealed class ScenarioRun : IDisposable
     private async Task<IReadOnlyList<StoredJob>> AwaitRemainingJobsAsync(double healed)
     {
         int expected = _callers.Jobs.DistinctBy(job => job.Id).Sum(job => job.Script.Then is null ? 1 : 2);
+        (int succeeded, double progressedAt) = (0, healed);
         while (true)
         {
             var jobs = new List<StoredJob>();
@@ -179,8 +186,11 @@ internal sealed class ScenarioRun : IDisposable
                     jobs.Add(new StoredJob(job.Id, job.State.ToString().ToLowerInvariant(), job.Result?.To<JobResult>()));
             }
 
+            if (jobs.Count(job => job.HasSucceeded) is var count && count > succeeded)
+                (succeeded, progressedAt) = (count, Clock.Now);
             bool isDone = jobs.Count >= expected && jobs.TrueForAll(job => job.HasSucceeded);
-            if (isDone || MachineStalls.RunningSeconds(healed, Clock.Now) > FinishSeconds)
+            bool isDraining = MachineStalls.RunningSeconds(progressedAt, Clock.Now) <= MaxDrainPauseSeconds;
+            if (isDone || (!isDraining && MachineStalls.RunningSeconds(healed, Clock.Now) > FinishSeconds))
                 return jobs;
             await Task.Delay(TimeSpan.FromMilliseconds(500));
         }

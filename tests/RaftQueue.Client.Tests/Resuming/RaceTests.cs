@@ -157,6 +157,41 @@ public sealed class RaceTests : ResumingFixture
         static void Block(params Task[] steps) => Task.WaitAll(steps);
     }
 
+    [Fact]
+    public async Task AHandlerMayBlockOnTheLoser()
+    {
+        await RunAsync(async () =>
+        {
+            Task slow = Context.StepAsync("slow", () => _decided.Task);
+            await Task.WhenAny(slow, Step("fast"));
+            _decided.SetResult();
+            Block(slow);
+            await Step("pay");
+        });
+        AssertSucceeded("fast", "pay");
+
+        static void Block(Task step) => step.Wait();
+    }
+
+    [Fact]
+    public async Task TheWinnerStaysIfTheHandlerBlocksBeforeItActs()
+    {
+        await RunAsync(async () =>
+        {
+            (Task slow, Task fast) = (Context.StepAsync("slow", () => _decided.Task), Step("fast"));
+            if (Runs > 1)
+                await Task.Delay(50);
+            string winner = await Task.WhenAny(slow, fast) == slow ? "slow" : "fast";
+
+            // The loser finishes while the handler waits, as it might for the lock of a log.
+            if (_decided.TrySetResult())
+                Thread.Sleep(300);
+            await Step($"pay-{winner}");
+            FailFirstRun();
+        });
+        AssertSucceeded("fast", "pay-fast");
+    }
+
     private async Task<string> RaceAsync(Func<Task> finishLoser)
     {
         Task slow = Context.StepAsync("slow", async () =>

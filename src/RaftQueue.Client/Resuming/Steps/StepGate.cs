@@ -40,6 +40,10 @@ internal sealed class StepGate(Lock runLock)
     private const int MaxBlockedPolls = 4;
     private const int MaxPolls = 500;
 
+    // A reaction that blocks before its first call usually waits for a lock, and may still act on the winner of a race. If the
+    // loser were delivered first, that call could not hold it.
+    private const int MaxBlockedReactionPolls = 100;
+
     private static readonly object Marker = new();
     private static readonly AsyncLocal<object?> InHandler = new(OnContextChanged);
 
@@ -51,6 +55,9 @@ internal sealed class StepGate(Lock runLock)
     private readonly HashSet<Claim> _claims = [];
     private long _sequence;
     private bool _isPolling;
+
+    // After one long wait, the handler counts as one that blocks on steps, or each of its branches would take that time.
+    private bool _hasReactionBlocked;
 
     public bool HasReplays
     {
@@ -161,7 +168,8 @@ internal sealed class StepGate(Lock runLock)
         {
             if (_claims.Count == 0 && FindNext() is { } next)
             {
-                continuation = _turns[next].Continuation;
+                (Turn turn, continuation) = _turns[next];
+                claim.IsDelivery = turn.IsDelivery;
                 _turns.Remove(next);
                 _claims.Add(claim);
             }
@@ -181,8 +189,14 @@ internal sealed class StepGate(Lock runLock)
             lock (_lock)
             {
                 _isPolling = false;
-                if (_claims.Count(claim => claim.PollIsStuck()) == _claims.Count)
+                bool mayActOnWinner = !_hasReactionBlocked && _claims.Count == 1 && _claims.Single().IsDelivery;
+                int maxBlockedPolls = mayActOnWinner ? MaxBlockedReactionPolls : MaxBlockedPolls;
+                if (_claims.Count(claim => claim.PollIsStuck(maxBlockedPolls)) == _claims.Count)
+                {
+                    _hasReactionBlocked |= mayActOnWinner;
                     _claims.Clear();
+                }
+
                 Schedule();
             }
         }
@@ -227,10 +241,13 @@ internal sealed class StepGate(Lock runLock)
         /// <summary>Whether the thread may be in a step's body, where blocking is ordinary work.</summary>
         public bool IsInCall { get; set; }
 
-        public bool PollIsStuck()
+        /// <summary>Whether the thread delivers an outcome, and runs the handler's reaction to it.</summary>
+        public bool IsDelivery { get; set; }
+
+        public bool PollIsStuck(int maxBlockedPolls)
         {
             _blockedPolls = !IsInCall && _thread.ThreadState.HasFlag(ThreadState.WaitSleepJoin) ? _blockedPolls + 1 : 0;
-            return ++_polls >= MaxPolls || _blockedPolls >= MaxBlockedPolls;
+            return ++_polls >= MaxPolls || _blockedPolls >= maxBlockedPolls;
         }
     }
 }

@@ -39,6 +39,23 @@ public sealed class LeaderClockTests
         Assert.Equal(_true.WallUnixMs, _clock.NowMs);
     }
 
+    /// <summary>If the clock fell behind, it would run fast afterward, and end delays and leases early.</summary>
+    [Fact]
+    public void SamplesThatWaitedDuringAPauseDoNotSetTheClockBack()
+    {
+        ObservePeers(0);
+        _clock.Start(0, Voters);
+        _true.AdvanceTo(_true.MonotonicMicroseconds + 4_000_000);
+        ObservePeers(-4_000);
+        _clock.Correct(Voters);
+        Assert.Equal(_true.WallUnixMs, _clock.NowMs);
+
+        _true.AdvanceTo(_true.MonotonicMicroseconds + 100_000);
+        ObservePeers(0);
+        _clock.Correct(Voters);
+        Assert.Equal(_true.WallUnixMs, _clock.NowMs);
+    }
+
     [Fact]
     public void TheClockStepsImmediatelyToATimeThatAMajorityHasReached()
     {
@@ -62,6 +79,7 @@ public sealed class LeaderClockTests
         _clock.Start(0, Voters);
         ObservePeers(-60_000);
         _own.WallOffsetMs = -60_000;
+        _clock.Correct(Voters);
         _true.AdvanceTo(_true.MonotonicMicroseconds + 1_000_000);
         _clock.Correct(Voters);
         Assert.Equal(_true.WallUnixMs - 100, _clock.NowMs);

@@ -32,6 +32,10 @@ internal sealed class LeaderClock(IClock clock, bool trustsWallClock = false)
     private long _slewedAt;
     private long _ownOffset = (clock.WallUnixMs * 1000) - clock.MonotonicMicroseconds;
 
+    // How far the last correction left the clock ahead of the median. The next one sets it back by no more, because samples that
+    // waited during a pause look slow, and making up for a false correction would end delays and leases early.
+    private long _leadMicroseconds;
+
     /// <summary>
     /// Whether the machine may have been suspended, which would make all clock samples from peers outdated. It is set when the
     /// wall clock jumps ahead of the monotonic clock, which stops during a suspension, and stays set until a majority has
@@ -58,9 +62,8 @@ internal sealed class LeaderClock(IClock clock, bool trustsWallClock = false)
     {
         long now = clock.MonotonicMicroseconds;
         Collect(now, voters);
-        long offset = Math.Max(Median(), (lastStampMs * 1000) - now);
         _slewedAt = now;
-        Volatile.Write(ref _offsetMicroseconds, offset);
+        SetOffset(Math.Max(Median(), (lastStampMs * 1000) - now));
     }
 
     /// <summary>Checks whether the machine was suspended. Called in every loop iteration, in any role.</summary>
@@ -100,7 +103,7 @@ internal sealed class LeaderClock(IClock clock, bool trustsWallClock = false)
         long agreed = _offsets[^majority];
         long offset = _offsetMicroseconds;
         bool steps = agreed - offset > StepMicroseconds;
-        Volatile.Write(ref _offsetMicroseconds, steps ? agreed : offset + Math.Clamp(Median() - offset, -slew, slew));
+        SetOffset(steps ? agreed : offset + Math.Clamp(Median() - offset, -Math.Min(slew, _leadMicroseconds), slew));
     }
 
     /// <summary>The cluster time in Unix milliseconds. Valid only while this node is the leader.</summary>
@@ -112,6 +115,12 @@ internal sealed class LeaderClock(IClock clock, bool trustsWallClock = false)
     private long Offset => trustsWallClock ? OwnOffset(clock.MonotonicMicroseconds) : Volatile.Read(ref _offsetMicroseconds);
 
     private long OwnOffset(long now) => (clock.WallUnixMs * 1000) - now;
+
+    private void SetOffset(long offsetMicroseconds)
+    {
+        _leadMicroseconds = Math.Max(0, offsetMicroseconds - Median());
+        Volatile.Write(ref _offsetMicroseconds, offsetMicroseconds);
+    }
 
     /// <summary>
     /// Collects the offsets of this node's wall clock and the other voters' recently sampled ones from the local monotonic clock,

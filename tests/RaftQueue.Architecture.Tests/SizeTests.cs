@@ -29,7 +29,7 @@ public sealed class SizeTests
         ["RaftQueue.Pages.SlotFile"] = 723,
         ["RaftQueue.Simulation.ClientRequests"] = 1535,
         ["RaftQueue.Simulation.SeedEnd"] = 825,
-        ["RaftQueue.Simulation.SeedRun"] = 775,
+        ["RaftQueue.Simulation.SeedRun"] = 627,
     };
 
     [Fact]

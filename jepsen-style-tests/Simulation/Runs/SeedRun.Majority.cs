@@ -1,7 +1,5 @@
 using RaftQueue.Checkers;
-using RaftQueue.Jobs;
 using RaftQueue.Primitives;
-using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
@@ -12,15 +10,6 @@ namespace RaftQueue.Simulation;
 internal sealed partial class SeedRun
 {
     private const long CalmMs = 3_000;
-    private const long HourMs = 3_600_000;
-
-    // how long to wait for a full shard to free space; shorter than the time allowed for recovery
-    private const long FullMicroseconds = 7_000_000;
-    private const int MaxCallAttempts = 200; // attempts per call while the node is overloaded
-
-    // How long to wait for a call's outcome: the request's deadline, plus the time that a lease request may wait for jobs.
-    private const long CallTimeoutMs = 14_000;
-    private const long MaxLostMicroseconds = 900_000_000;
 
     /// <summary>How long clients keep making calls during this phase. Most requirements are met much sooner.</summary>
     private const long MajorityMs = 10_000;
@@ -31,17 +20,7 @@ internal sealed partial class SeedRun
     /// </summary>
     private const long CalmTerms = 4;
 
-    /// <summary>
-    /// The time that the current progress check spent on calls that got no outcome on a lossy network. It does not count against
-    /// the check's time limit.
-    /// </summary>
-    private long _lostMicroseconds;
-
-    /// <summary>
-    /// The duration of the longest call in the current progress check, other than those lost by the network. It does not count
-    /// against the time limit, because one call may go to a leader that has just failed and wait for its deadline.
-    /// </summary>
-    private long _longestMicroseconds;
+    private ProgressCheck? _progress;
 
     /// <summary>
     /// Checks that a bare majority makes progress (property P11). Heals just enough nodes with intact disks to form a quorum in
@@ -59,6 +38,8 @@ internal sealed partial class SeedRun
     /// <summary>Lets the regular clients keep making calls while only a majority is healed, and counts those calls.</summary>
     private void RunClientsDuringMajority()
     {
+        if (_progress is { IsCrowdedOut: true })
+            return;
         int before = History.Operations.Count;
         foreach (SimulatedClient client in _clients)
             client.Act();
@@ -118,7 +99,7 @@ internal sealed partial class SeedRun
     }
 
     /// <summary>Counts an exemption, and returns the label of the skipped check.</summary>
-    private string Skip(Exemption exemption, string reason)
+    public string Skip(Exemption exemption, string reason)
     {
         Tally.Exemptions.Count(exemption);
         return $"skipped: {reason}";
@@ -172,142 +153,11 @@ internal sealed partial class SeedRun
             _faults.InjectPermanent(kinds[drawn], node, salt);
     }
 
-    /// <summary>
-    /// Requires that a job of the queue is enqueued, leased and finished within the recovery time limit. If the shard is full and
-    /// rejects the enqueue, an existing job must be leased and finished instead. A queue that would exceed the queue limit is
-    /// skipped.
-    /// </summary>
-    /// <returns>Whether progress was shown, and a description of the outcome for the coverage counters.</returns>
     private (bool IsShown, string What) RequireProgress(string queue, Func<SimulatedNode> next, long since)
     {
-        bool isLossy = _cluster.Network.Conditions.LossPercent > 0;
-        long boundMs = isLossy ? LossyRecoveryMs : RecoveryMs;
-        _lostMicroseconds = _longestMicroseconds = 0;
-        bool isEmpty = false;
-        while (true)
-        {
-            // Skip the progress check: the shard is full of finished jobs that are retained for longer than the check lasts, so
-            // it can accept no new job. The cluster is still live, because it committed the rejected enqueue and the empty lease
-            // request.
-            if (isEmpty && Now - since >= FullMicroseconds)
-                return (false, Skip(Exemption.NoCapacityForNewWork, "the state is full and no job is left to finish"));
-            long took = Now - since - _longestMicroseconds - Math.Min(_lostMicroseconds, MaxLostMicroseconds);
-            Require.That(
-                took < boundMs * 1000,
-                $"P11: queue {queue} makes progress through the healed nodes within {boundMs} ms"
-            );
-            // Advance simulated time explicitly, because an overloaded node rejects calls immediately, so the calls themselves
-            // take no time.
-            _cluster.RunFor(20);
-            SimulatedNode node = next();
-            for (int others = 1; others < _cluster.Nodes.Count && !IsMember(node, _end.ShardOf(queue)); others++)
-                node = next();
-            _cluster.RunUntil(
-                () => node.IsRunning || (node = next()).IsRunning,
-                "a node of the healed majority is running",
-                RecoveryMs
-            );
-            Node asked = node.Node!;
-            if (!TryCall(asked, () => _end.Enqueue(node, queue), out Operation enqueue))
-                continue;
-            if (enqueue is { End: OperationEnd.Applied, Code: ResultCode.TooManyQueues })
-                return (false, Skip(Exemption.NoCapacityForNewWork, "too many queues"));
-            if (enqueue.End == OperationEnd.Applied && enqueue.Code.IsQuotaExceeded())
-                return (false, Skip(Exemption.NoCapacityForNewWork, "a quota is exceeded"));
-            bool isFull = SeedEnd.IsFull(enqueue);
-            if (!enqueue.IsOk && !isFull)
-                continue;
-            if (
-                !TryCall(
-                    asked,
-                    () =>
-                        _end.Lease(
-                            node,
-                            isFull ? QueuesOfSameShard(queue) : [queue],
-                            maxJobs: 1,
-                            pullAheadMs: isFull ? HourMs : 0
-                        ),
-                    out Operation lease
-                )
-            )
-                continue;
-            isEmpty = isFull && lease is { End: OperationEnd.Applied, Code: ResultCode.Empty };
-            if (lease.Grants.Count == 0)
-                continue;
-            if (
-                !TryCall(asked, () => _end.Ack(node, lease.Grants[0].Queue, lease.Grants[0]), out Operation ack)
-                || !ack.TokenAccepted
-            )
-                continue;
-            Times.Met(
-                $"a job{(_clientsContinue ? " through a majority" : "")}{(isLossy ? " with loss" : "")}",
-                (Now - since - _longestMicroseconds - _lostMicroseconds) / 1000
-            );
-            return (true, isFull ? "leased and finished with a full state" : "enqueued, leased and finished");
-        }
-    }
-
-    /// <summary>
-    /// Returns whether the node is a voter of the shard in the newest membership on any running node. A removed node cannot be
-    /// expected to serve calls, because it learns neither the leader nor the outcome of forwarded requests.
-    /// </summary>
-    private bool IsMember(SimulatedNode node, ShardId shard)
-    {
-        Consensus.RaftNode? newest = _cluster
-            .Nodes.Select(each => each.Node?.Parts.Replica.Shards[shard.Value].Raft)
-            .Where(raft => raft?.Membership is not null)
-            .MaxBy(raft => raft!.MembershipIndex);
-        return newest is null || newest.Membership!.IsVoter(node.Id);
-    }
-
-    /// <summary>Returns the queue followed by the other queues of its shard.</summary>
-    private List<string> QueuesOfSameShard(string queue) =>
-        [
-            queue,
-            .. Enumerable
-                .Range(0, Workload.Queues)
-                .Select(number => $"q{number}")
-                .Where(other => other != queue && _end.ShardOf(other) == _end.ShardOf(queue)),
-        ];
-
-    /// <summary>
-    /// Makes a call, retrying while the node is overloaded. Returns false if the node went down before it responded. Each call is
-    /// retried on its own, because restarting the whole enqueue, lease and ack sequence might never succeed against busy clients.
-    /// </summary>
-    private bool TryCall(Node node, Func<(Operation Operation, byte[] Body)> next, out Operation operation)
-    {
-        for (int asked = 1; ; asked++)
-        {
-            (operation, byte[] body) = next();
-            if (!Call(operation, node, body))
-                return false;
-            if (operation.Rejection != nameof(NotAppliedReason.Overloaded) || asked == MaxCallAttempts)
-                return true;
-            _cluster.RunFor(3);
-        }
-    }
-
-    /// <summary>Makes one call. Returns false if the node went down before it responded.</summary>
-    private bool Call(Operation operation, Node node, byte[] body)
-    {
-        long begin = Now;
-        Task<CommandOutcome> asked = SeedEnd.Send(History, operation, node, body);
-        _cluster.RunUntil(
-            () => asked.IsCompleted || _cluster.Nodes.TrueForAll(each => each.Node != node),
-            $"{operation.Kind} gets a response",
-            CallTimeoutMs
-        );
-        Times.Met($"{operation.Kind} gets a response", (Now - begin) / 1000);
-        if (asked.IsCompleted)
-            ClientResponses.Record(operation, asked.GetAwaiter().GetResult());
-        else
-            operation.End = OperationEnd.Info;
-        History.Returned(operation);
-        // On a lossy network, several calls in a row can be lost by chance.
-        if (operation.End == OperationEnd.Info && _cluster.Network.Conditions.LossPercent > 0)
-            _lostMicroseconds += Now - begin;
-        else
-            _longestMicroseconds = Math.Max(_longestMicroseconds, Now - begin);
-        return asked.IsCompleted;
+        _progress = new ProgressCheck(this, _cluster, _end, _clientsContinue ? "a job through a majority" : "a job");
+        (bool IsShown, string What) result = _progress.Run(queue, next, since);
+        _progress = null;
+        return result;
     }
 }

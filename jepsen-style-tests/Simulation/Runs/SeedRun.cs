@@ -11,8 +11,8 @@ internal sealed partial class SeedRun : IDisposable
     private const long MinMs = 60_000;
 
     /// <summary>The time limit for each step of recovery after the faults end. The longest in 5,600 runs was 5.6 s.</summary>
-    private const long RecoveryMs = 10_000;
-    private const long LossyRecoveryMs = 20_000; // the limit on a lossy network; the longest observed was 7.9 s
+    public const long RecoveryMs = 10_000;
+    public const long LossyRecoveryMs = 20_000; // the limit on a lossy network; the longest observed was 7.9 s
 
     /// <summary>
     /// The time limit for the first response after all faults have ended. It allows for a first call that only fails once its

@@ -84,6 +84,12 @@ public sealed class Node : IAsyncDisposable
     /// <summary>Whether a loop that requests need for more than disk I/O has work.</summary>
     public bool IsBusy => _parts.IsBusy;
 
+    /// <summary>Whether a peer has reported that it lacks CPU time, which would explain slow commits.</summary>
+    public bool IsPeerShortOfCpu => _parts.Replica.Health.IsPeerShortOfCpu;
+
+    /// <summary>Tells the peers whether this node lacks CPU time, so that they forward no more than it can handle.</summary>
+    public void ReportCpuShortage(bool isShort) => _shared.IsShortOfCpu = isShort;
+
     /// <summary>
     /// Whether this node is in another cluster than its peers, and so cannot say that something does not exist.
     /// </summary>

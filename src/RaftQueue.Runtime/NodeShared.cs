@@ -81,6 +81,13 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
     /// <summary>Whether the disk is full, in which case new work is rejected.</summary>
     public bool IsDiskFull => Wal.IsFull || StateShortOfSpace;
 
+    /// <summary>What the host last passed to <see cref="Node.ReportCpuShortage"/>.</summary>
+    public bool IsShortOfCpu
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>The connections to the other nodes. Set once, before any loop runs.</summary>
     public IPeerNetwork Network { get; set; } = null!;
 

@@ -20,7 +20,10 @@ internal sealed class HealthReports(NodeShared node)
 
     private readonly ConcurrentDictionary<NodeId, Report> _reports = new();
     private readonly Dictionary<NodeId, (long SinceMs, NodeProblem Logged)> _unready = [];
-    private (NodeProblem Problem, long AtMs) _sent;
+    private (NodeProblem Problem, bool IsShortOfCpu, long AtMs) _sent;
+
+    /// <summary>Whether a connected peer has recently reported that it lacks CPU time. Thread-safe.</summary>
+    public bool IsPeerShortOfCpu => _reports.Any(each => each.Value.IsShortOfCpu && !IsOutdated(each.Value));
 
     /// <summary>
     /// Returns this node's problem. If the shards have several, the higher value is the likelier cause. Thread-safe.
@@ -33,7 +36,7 @@ internal sealed class HealthReports(NodeShared node)
     /// <summary>Returns a connected peer's problem, or <c>None</c> if it has sent no report. Thread-safe.</summary>
     public NodeProblem ProblemOf(NodeId peer) =>
         !_reports.TryGetValue(peer, out Report? report) ? NodeProblem.None
-        : (node.Clock.MonotonicMicroseconds / 1000) - report.AtMs > SilentMs ? NodeProblem.Silent
+        : IsOutdated(report) ? NodeProblem.Silent
         : report.Problem;
 
     /// <summary>Returns whether a connected peer has reported that its disk is full. Thread-safe.</summary>
@@ -71,7 +74,10 @@ internal sealed class HealthReports(NodeShared node)
         long? offsetMs = numbers is [_, _, > 0 and <= long.MaxValue and var timeMs, ..]
             ? (long)timeMs - node.Clock.WallUnixMs
             : null;
-        _reports[peer] = new Report(problem, IsDiskFull: numbers is [_, 1, ..], offsetMs, applied, nowMicroseconds / 1000);
+        _reports[peer] = new Report(problem, IsDiskFull: numbers is [_, 1, ..], offsetMs, applied, nowMicroseconds / 1000)
+        {
+            IsShortOfCpu = numbers is [_, _, _, 1, ..],
+        };
         return true;
     }
 
@@ -85,13 +91,21 @@ internal sealed class HealthReports(NodeShared node)
     {
         long nowMs = nowMicroseconds / 1000;
         NodeProblem problem = OwnProblem(loop);
-        if (problem == _sent.Problem && nowMs - _sent.AtMs < IntervalMs)
+        bool isShortOfCpu = node.IsShortOfCpu;
+        if (problem == _sent.Problem && isShortOfCpu == _sent.IsShortOfCpu && nowMs - _sent.AtMs < IntervalMs)
             return;
-        _sent = (problem, nowMs);
+        _sent = (problem, isShortOfCpu, nowMs);
         Log(node.Self, problem, nowMs);
         using var report = new PooledBuffer();
         ulong timeMs = (ulong)(ClockWatch.LeaderTimeMs(loop) ?? 0);
-        NodeMessageCodec.Write(report, NodeMessageKind.Health, (ulong)problem, node.IsDiskFull ? 1UL : 0UL, timeMs);
+        NodeMessageCodec.Write(
+            report,
+            NodeMessageKind.Health,
+            (ulong)problem,
+            node.IsDiskFull ? 1UL : 0UL,
+            timeMs,
+            isShortOfCpu ? 1UL : 0UL
+        );
         foreach (ShardReplica shard in loop.Shards)
         {
             BinaryPrimitives.WriteInt64LittleEndian(report.GetSpan(sizeof(long)), shard.Link.AppliedIndex.Value);
@@ -127,7 +141,12 @@ internal sealed class HealthReports(NodeShared node)
         node.Log.Warning($"{NameOf(id)} is not ready: {problem.Describe()}");
     }
 
+    private bool IsOutdated(Report report) => (node.Clock.MonotonicMicroseconds / 1000) - report.AtMs > SilentMs;
+
     private string NameOf(NodeId id) => id == node.Self ? $"node {id} (this node)" : $"node {id}";
 
-    private sealed record Report(NodeProblem Problem, bool IsDiskFull, long? TimeOffsetMs, LogIndex[] Applied, long AtMs);
+    private sealed record Report(NodeProblem Problem, bool IsDiskFull, long? TimeOffsetMs, LogIndex[] Applied, long AtMs)
+    {
+        public bool IsShortOfCpu { get; init; }
+    }
 }

@@ -92,7 +92,7 @@ internal enum NodeMessageKind : byte
 
     /// <summary>
     /// To all peers, periodically. Payload: the <see cref="NodeProblem"/> u64, disk full u64 (optional), a leader's cluster
-    /// time in Unix ms u64 or else 0 (optional), then each shard's applied index i64.
+    /// time in Unix ms u64 or else 0 (optional), short of CPU time u64 (optional), then each shard's applied index i64.
     /// </summary>
     Health = 20,
 

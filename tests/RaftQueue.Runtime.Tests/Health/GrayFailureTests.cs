@@ -45,6 +45,21 @@ public sealed class GrayFailureTests : IDisposable
     }
 
     [Fact]
+    public void OnlyThePeersLearnOfACpuShortageUntilItEnds()
+    {
+        foreach (bool isShort in (bool[])[true, false, true])
+        {
+            _leader.Node!.ReportCpuShortage(isShort);
+            _cluster.RunFor(100);
+            Assert.Equal((false, isShort), (_leader.Node.IsPeerShortOfCpu, _follower.Node!.IsPeerShortOfCpu));
+        }
+
+        _leader.Pause(10_000);
+        _cluster.RunFor(4_000);
+        Assert.False(_follower.Node!.IsPeerShortOfCpu);
+    }
+
+    [Fact]
     public void ARequestOutlastsItsTimeoutWhenEveryCommitDoes()
     {
         _cluster.Nodes.ForEach(node => node.DelaySyncs(() => 12_000));

@@ -17,7 +17,7 @@ public sealed class AdmissionQueueTests
         _route.Run(12_000, Flood);
         List<Call> during = _route.Run(2_000, Flood);
         Assert.InRange(_route.QueueingMs, 1, 250);
-        _route.Run(1_000, HalfLoad);
+        _route.Run(1_100, HalfLoad); // Half of the capacity clears 300 ms of backlog and 250 ms of work in flight.
         List<Call> after = _route.Run(3_000, HalfLoad);
         Assert.InRange(during.Count(call => call.DurationMs <= 600), 450, 550);
         Assert.All(after, call => Assert.InRange(call.DurationMs, 0, 20));
@@ -208,6 +208,26 @@ public sealed class AdmissionQueueTests
             route.Run(100, (20, "", cost));
             Assert.InRange(route.QueueingMs, 0, 2_000);
         }
+    }
+
+    [Fact]
+    public void ASurgeIsLimitedEvenIfNoRequestEnds()
+    {
+        _route.FixedCpuShortage = true;
+        for (int i = 0; i < 40; i++)
+            _route.Send(cost: _route.Queue.CostOf(250_000));
+        Assert.InRange(_route.Calls.Count(call => call.Ticket is { IsInFlight: true }), 8, 10);
+    }
+
+    [Fact]
+    public void TheBacklogFromBeforeTheSheddingDoesNotKeepNewRequestsOut()
+    {
+        var route = new SimulatedRoute { MsPerCost = 2 };
+        (int, string, int) flood = (20, "", route.Queue.CostOf(250_000));
+        route.Run(5_000, flood);
+        List<Call> calls = route.Run(2_000, flood);
+        route.Run(2_000, flood);
+        Assert.InRange(calls.Count(call => call.DurationMs <= 1_500), 6, 9); // The node completes four per second.
     }
 
     [Fact]

@@ -171,10 +171,18 @@ internal sealed class AdmissionQueue(ILoadSignals signals, bool isStatus = false
         while (_backlogged.Count > 0)
         {
             Share share = _backlogged.MinBy(static each => each.CostInFlight)!;
+            Ticket ticket = share.Backlog.First!.Value;
+            // The backlog from before the shedding would keep new requests out for seconds. Its callers have probably left,
+            // which the node cannot see while the rest of a large body precedes the close.
+            if (share.IsShedding && nowMs - ticket.SinceMs > 2 * MaxDelayMs)
+            {
+                EndWait(ticket, isAdmitted: false);
+                continue;
+            }
+
             // A token below an equal part of the limit does not wait for the others' requests, which may be stuck.
             if (_limit.CostInFlight >= _limit.Limit && share.CostInFlight * _activeShares >= _limit.Limit)
                 return;
-            Ticket ticket = share.Backlog.First!.Value;
             Start(ticket, nowMs);
             EndWait(ticket, isAdmitted: true);
         }

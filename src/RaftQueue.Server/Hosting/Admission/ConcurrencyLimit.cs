@@ -55,7 +55,13 @@ internal sealed class ConcurrencyLimit(ILoadSignals signals, long createdAtMs, b
     /// <summary>Keeps the limit until the overload ends, even if the CPU is idle while the node waits for a leader.</summary>
     public void RecordShedding(long nowMs) => _slowSinceMs = nowMs - MaxHiccupMs;
 
-    public void Begin(int cost, long nowMs) => Change(cost, nowMs);
+    /// <summary>A surge is detected here, because no request may end for a second while it builds up.</summary>
+    public void Begin(int cost, long nowMs)
+    {
+        Change(cost, nowMs);
+        if (!IsLimited && CostInFlight > Math.Max(SurgeCost, SlowMs * Throughput) && IsResponsible && signals.IsShortOfCpu)
+            (Limit, _contendedAtMs) = (CostInFlight + MinCost, nowMs);
+    }
 
     public void End(int cost, long durationMs, long nowMs, bool hasCallerLeft)
     {
@@ -72,8 +78,6 @@ internal sealed class ConcurrencyLimit(ILoadSignals signals, long createdAtMs, b
     {
         if (IsLimited && !MayLimit(nowMs))
             Limit = double.PositiveInfinity;
-        else if (!IsLimited && CostInFlight > Math.Max(SurgeCost, SlowMs * Throughput) && IsResponsible && signals.IsShortOfCpu)
-            (Limit, _contendedAtMs) = (CostInFlight + MinCost, nowMs);
         if (hasWaiters && IsResponsible)
             _contendedAtMs = nowMs;
         long elapsedMs = nowMs - _interval.StartMs;

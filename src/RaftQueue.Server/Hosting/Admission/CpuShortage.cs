@@ -8,28 +8,35 @@ namespace RaftQueue.Server.Hosting;
 /// is needed. Thread-safe.
 /// </summary>
 /// <param name="hasWork">Returns whether work that requests depend on is ready to run.</param>
+/// <param name="onSample">Receives the result of each sample, and false when the sampling ends.</param>
 /// <param name="onCoresChanged">
 /// Receives the cores that the process gets in a shortage, and infinity when the sampling ends.
 /// </param>
-internal sealed class CpuShortage(Func<bool> hasWork, Action<double>? onCoresChanged)
+internal sealed class CpuShortage(Func<bool> hasWork, Action<bool> onSample, Action<double>? onCoresChanged)
 {
     private const int IntervalMs = 10;
     private const int WindowMs = 300;
     private const int SamplesPerQuestion = 200;
 
+    /// <summary>
+    /// Time in which the process cannot run counts this many times, because all of its threads wait. A follower that forwards a
+    /// flood is idle for part of the time, and must still notice the shortage before it has passed on seconds of work.
+    /// </summary>
+    private const double HeldDemand = 3;
+
     private int _samplesLeft;
-    private double _busyShare;
+    private double _demand;
     private double _cores;
     private volatile bool _isShort;
 
     /// <summary>
-    /// Returns whether the node has been busy for most of the last moments. A first call only starts the sampling.
+    /// Returns whether the node has lacked CPU time in the last moments. A first call only starts the sampling.
     /// </summary>
     public bool IsShort()
     {
         if (Interlocked.Exchange(ref _samplesLeft, SamplesPerQuestion) == 0)
         {
-            (_busyShare, _isShort) = (0, false);
+            (_demand, _isShort) = (0, false);
             new Thread(Sample) { Name = "cpu-samples", IsBackground = true }.Start();
         }
 
@@ -42,13 +49,17 @@ internal sealed class CpuShortage(Func<bool> hasWork, Action<double>? onCoresCha
     internal bool Add(double elapsedMs, double cpuMs)
     {
         // Work that receives almost no CPU time, although the process may run, is blocked, for example by the read of a page.
-        bool isBusy = elapsedMs >= 2 * IntervalMs || (cpuMs >= elapsedMs / 4 && hasWork());
+        double demand =
+            elapsedMs >= 2 * IntervalMs ? HeldDemand
+            : cpuMs >= elapsedMs / 4 && hasWork() ? 1
+            : 0;
         // A single long pause, such as a machine's migration, is no shortage.
-        double weight = Math.Min(elapsedMs / WindowMs, 0.5);
-        _busyShare += ((isBusy ? 1 : 0) - _busyShare) * weight;
+        double weight = Math.Min(elapsedMs / WindowMs, 0.5 / HeldDemand);
+        _demand += (demand - _demand) * weight;
         _cores += ((cpuMs / elapsedMs) - _cores) * weight;
         // A limit lowers the demand, which must not lift that limit at once.
-        _isShort = _busyShare >= (_isShort ? 0.3 : 0.7);
+        _isShort = _demand >= (_isShort ? 0.3 : 0.7);
+        onSample(_isShort);
         if (_isShort)
             onCoresChanged?.Invoke(_cores);
         return _isShort;
@@ -65,6 +76,7 @@ internal sealed class CpuShortage(Func<bool> hasWork, Action<double>? onCoresCha
             Add(Stopwatch.GetElapsedTime(earlierAt, sampledAt).TotalMilliseconds, (cpu - earlierCpu).TotalMilliseconds);
         } while (Interlocked.Decrement(ref _samplesLeft) > 0);
 
+        onSample(false);
         onCoresChanged?.Invoke(double.PositiveInfinity);
     }
 }

@@ -17,7 +17,7 @@ internal interface ILoadSignals
 
     bool IsReady { get; }
 
-    /// <inheritdoc cref="CpuShortage.IsShort"/>
+    /// <summary>Whether this node or a peer lacks CPU time. A follower can be idle while it forwards a flood.</summary>
     bool IsShortOfCpu { get; }
 
     /// <summary>Adds to the work that all routes were offered since the node started, and returns the sum.</summary>

@@ -19,6 +19,7 @@ internal sealed class NodeAdmission(Node node, IClock clock, ILogger logger, boo
     private readonly ConcurrentDictionary<string, AdmissionQueue> _queues = new(StringComparer.OrdinalIgnoreCase);
     private readonly CpuShortage _cpu = new(
         () => ThreadPool.PendingWorkItemCount > 0 || node.IsBusy,
+        node.ReportCpuShortage,
         ownsThreadPool ? ThreadPoolSize.FitTo : null
     );
     private long _requestCount;
@@ -42,7 +43,7 @@ internal sealed class NodeAdmission(Node node, IClock clock, ILogger logger, boo
 
     public bool IsReady => node.IsReady;
 
-    public bool IsShortOfCpu => _cpu.IsShort();
+    public bool IsShortOfCpu => _cpu.IsShort() || node.IsPeerShortOfCpu;
 
     public long ShedCount => Volatile.Read(ref _shedCount);
 

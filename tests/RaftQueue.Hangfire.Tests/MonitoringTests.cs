@@ -81,6 +81,8 @@ public sealed class MonitoringTests(Cluster cluster)
         Assert.True(BackgroundJob.Delete(Assert.Single(Monitor.ProcessingJobs(0, int.MaxValue)).Key));
         Assert.Equal(0, Monitor.ProcessingCount());
         Assert.Contains(Monitor.DeletedJobs(0, 10), each => each.Key == id);
+        // A count consists of several reads, so it can include a run that ends between them twice.
+        await cluster.WaitForAsync(id, job => job.IsFinished);
         await cluster.WaitForAsync(child, job => job.IsFinished);
         StatisticsDto statistics = Monitor.GetStatistics();
         Assert.Equal((2, 2, 0, 1), (Monitor.DeletedListCount(), statistics.Deleted, statistics.Failed, statistics.Servers));

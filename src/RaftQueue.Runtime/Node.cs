@@ -87,7 +87,7 @@ public sealed class Node : IAsyncDisposable
     /// <summary>Whether a peer has reported that it lacks CPU time, which would explain slow commits.</summary>
     public bool IsPeerShortOfCpu => _parts.Replica.Health.IsPeerShortOfCpu;
 
-    /// <summary>Tells the peers whether this node lacks CPU time, so that they forward no more than it can handle.</summary>
+    /// <summary>Reports to the peers whether this node lacks CPU time, so that they can limit forwarded requests.</summary>
     public void ReportCpuShortage(bool isShort) => _shared.IsShortOfCpu = isShort;
 
     /// <summary>

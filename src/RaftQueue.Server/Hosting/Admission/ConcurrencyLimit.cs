@@ -55,7 +55,7 @@ internal sealed class ConcurrencyLimit(ILoadSignals signals, long createdAtMs, b
     /// <summary>Keeps the limit until the overload ends, even if the CPU is idle while the node waits for a leader.</summary>
     public void RecordShedding(long nowMs) => _slowSinceMs = nowMs - MaxHiccupMs;
 
-    /// <summary>A surge is detected here, because no request may end for a second while it builds up.</summary>
+    /// <summary>Also detects a surge, which can build up for a second before any request ends.</summary>
     public void Begin(int cost, long nowMs)
     {
         Change(cost, nowMs);

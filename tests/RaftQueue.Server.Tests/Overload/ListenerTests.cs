@@ -51,7 +51,7 @@ public sealed class ListenerTests(TestNode node) : IClassFixture<TestNode>
         List<Socket> diverted = [];
         using Socket first = await ConnectAndAcceptAsync("127.0.0.2");
         flood.Divert(FloodBacklog.HostOf(first));
-        flood.Poll(isShedding: true, nowMs: 0, diverted.Add);
+        flood.Poll(isShedding: true, isBehind: false, nowMs: 0, diverted.Add);
         for (int i = 0; i < 10; i++)
         {
             Connect("127.0.0.2");
@@ -59,10 +59,10 @@ public sealed class ListenerTests(TestNode node) : IClassFixture<TestNode>
         }
 
         Assert.Throws<SocketException>(() => WebHosting.CreateListenSocket(listener.LocalEndPoint!));
-        flood.Poll(isShedding: false, nowMs: 1, diverted.Add);
+        flood.Poll(isShedding: false, isBehind: true, nowMs: 1, diverted.Add);
         Assert.Equal(10, diverted.Count);
         diverted.ForEach(socket => socket.Dispose());
-        flood.Poll(isShedding: false, nowMs: 5_000, diverted.Add);
+        flood.Poll(isShedding: false, isBehind: true, nowMs: 5_000, diverted.Add);
         Assert.False(flood.IsActive);
         (await ConnectAndAcceptAsync("127.0.0.2")).Dispose();
         Assert.Empty(log.Lines);

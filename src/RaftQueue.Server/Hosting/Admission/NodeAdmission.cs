@@ -51,7 +51,7 @@ internal sealed class NodeAdmission(Node node, IClock clock, ILogger logger, boo
 
     public bool IsOverloaded => Volatile.Read(ref _isOverloaded);
 
-    /// <summary>Whether a request was shed within the last few seconds.</summary>
+    /// <summary>Whether a request was shed within the last few seconds, or the shedding was prolonged.</summary>
     public bool IsShedding => NowMs - Volatile.Read(ref _shedAtMs) < 3_000;
 
     /// <summary>
@@ -86,6 +86,13 @@ internal sealed class NodeAdmission(Node node, IClock clock, ILogger logger, boo
         Volatile.Write(ref _shedAtMs, NowMs);
         if (!Interlocked.Exchange(ref _isOverloaded, true))
             ServerLog.Overloaded(logger, shareName.Length == 0 ? route : $"{route} of the token '{shareName}'");
+    }
+
+    /// <summary>Keeps <see cref="IsShedding"/> true while Linux drops a flood's connections, which nothing counts.</summary>
+    public void ProlongShedding()
+    {
+        if (IsShedding)
+            Volatile.Write(ref _shedAtMs, NowMs);
     }
 
     /// <summary>Must be called every second.</summary>

@@ -17,6 +17,9 @@ internal abstract class ConnectionGate(NodeAdmission admission, FloodBacklog flo
     /// <summary>Whether further connections should be accepted before the next call of <see cref="TakeNext"/>.</summary>
     public virtual bool NeedsMore => true;
 
+    /// <summary>Whether Kestrel has yet to take on a full turn of connections that the gate has let through.</summary>
+    public virtual bool IsBehind => false;
+
     protected NodeAdmission Admission => admission;
 
     protected FloodBacklog Flood => flood;

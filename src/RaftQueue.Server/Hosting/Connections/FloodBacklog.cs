@@ -52,7 +52,8 @@ internal sealed class FloodBacklog(Socket listener, ILogger logger) : IDisposabl
     public int DropsOf(int host) => _drops.GetValueOrDefault(host);
 
     /// <summary>Accepts the connections that are waiting, and ends the diversion once the node no longer sheds load.</summary>
-    public void Poll(bool isShedding, long nowMs, Action<Socket> onAccepted)
+    /// <param name="isBehind">Whether to leave the flood waiting, so that it does not crowd out the other hosts.</param>
+    public void Poll(bool isShedding, bool isBehind, long nowMs, Action<Socket> onAccepted)
     {
         if (!isShedding)
             _hosts.Clear();
@@ -60,7 +61,7 @@ internal sealed class FloodBacklog(Socket listener, ILogger logger) : IDisposabl
             _drops.Clear();
         if (_hosts.Count != _divertedCount)
             Update();
-        for (int i = 0; i <= Backlog && _socket?.Poll(0, SelectMode.SelectRead) == true; i++)
+        for (int i = 0; i <= Backlog && !(isShedding && isBehind) && _socket?.Poll(0, SelectMode.SelectRead) == true; i++)
             onAccepted(_socket.Accept());
         // Closing the socket at once would reset the connections that are still being established.
         if (_hosts.Count > 0)

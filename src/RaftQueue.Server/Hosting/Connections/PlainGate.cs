@@ -14,6 +14,9 @@ internal sealed class PlainGate(ServerContext server, FloodBacklog flood, bool i
     private const int MaxHeld = 256;
     private const long MaxIdleMs = 10_000;
 
+    /// <summary>A wait in an accept queue that is several times the listener's interval between polls.</summary>
+    private const long CongestedWaitMs = 100;
+
     private readonly byte[] _buffer = new byte[64 * 1024];
     private readonly Queue<Socket> _passed = [];
     private readonly Dictionary<Socket, (long IdleSinceMs, int UnreadBytes)> _held = [];
@@ -24,7 +27,15 @@ internal sealed class PlainGate(ServerContext server, FloodBacklog flood, bool i
 
     public override bool NeedsMore => _passed.Count < (Admission.IsShedding ? MaxPassed : 1);
 
-    public override void Add(Socket socket) => Examine(socket, TcpState.Of(socket));
+    public override bool IsBehind => _passed.Count >= ConnectionsPerTurn;
+
+    public override void Add(Socket socket)
+    {
+        TcpState state = TcpState.Of(socket);
+        if (state.DataAgeMs >= CongestedWaitMs)
+            Admission.ProlongShedding();
+        Examine(socket, state);
+    }
 
     public override void Poll()
     {

@@ -124,7 +124,7 @@ internal sealed class SheddingListener(
         if (startMs < _pollsAtMs)
             return;
         gate.Poll();
-        flood.Poll(server.Admission.IsShedding, startMs, gate.Add);
+        flood.Poll(server.Admission.IsShedding, gate.IsBehind, startMs, gate.Add);
         long endMs = server.Admission.NowMs;
         _pollsAtMs = endMs + Math.Clamp(2 * (endMs - startMs), PollIntervalMs / 2, MaxPollPauseMs);
     }
